@@ -10,7 +10,7 @@ plugins:
     opt:
       - env=node
       - esModuleInterop=true
-      - importSuffix=.js
+      - importSuffix=.ts
       - outputServices=grpc-js
       - oneof=unions-value
       - forceLong=bigint
@@ -44,8 +44,8 @@ plugins:
     opt:
       - onlyTypes=true
       - outputServices=none
-      - importSuffix=.js
-      - Mgoogle/protobuf/duration.proto=../../../../../grpc/duration-ms.js
+      - importSuffix=.ts
+      - Mgoogle/protobuf/duration.proto=../../../../../grpc/duration-ms.ts
       - forceLong=number
       - stringEnums=true
       - enumsAsLiterals=true

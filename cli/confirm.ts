@@ -1,7 +1,7 @@
 // Asks the operator to confirm a change to a site.
 
-import { CommandError, UsageError } from './command-error.js';
-import type { Terminal } from './terminal.js';
+import { CommandError, UsageError } from './command-error.ts';
+import type { Terminal } from './terminal.ts';
 
 export interface Question {
   /** Such as `retire 3 nodes`. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { contextReminder } from './context-reminder.js';
+import { contextReminder } from './context-reminder.ts';
 
 const reminderFor = (args: string, usual = 'stage') =>
   contextReminder(args.split(' '), { SLIPWAY_CONTEXT: usual });

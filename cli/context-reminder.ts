@@ -1,9 +1,9 @@
 // Reminds the user that a suggested command goes to another site when it is pasted. Much advice comes from the provisioner,
 // which does not know the caller's contexts.
 
-import { Contexts } from '../client/contexts.js';
-import { ignoreErrors } from '../shared/errors.js';
-import { printable } from '../shared/telemetry/printable.js';
+import { Contexts } from '../client/contexts.ts';
+import { ignoreErrors } from '../shared/errors.ts';
+import { printable } from '../shared/telemetry/printable.ts';
 
 /** These arguments ask for output that suggests no command to a person. */
 const withoutAdvice = ['--json', '--help', '-h', '__complete'];

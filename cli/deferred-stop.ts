@@ -1,6 +1,6 @@
 // Delays the effect of stop signals until a command has cleaned up.
 
-import { stopSignals } from '../shared/process/early-signals.js';
+import { stopSignals } from '../shared/process/early-signals.ts';
 
 const signals = [...stopSignals, 'SIGHUP'] as const;
 

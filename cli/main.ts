@@ -3,12 +3,12 @@
 // Entry point of the `slipway` command. Adapts `process` to the Terminal interface that commands use.
 
 import { isatty } from 'node:tty';
-import { readTextStream } from '../shared/files/text-file.js';
-import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.js';
-import { exitOnOldNode } from '../shared/process/node-version.js';
-import { DeferredStop } from './deferred-stop.js';
-import { standardOutput } from './output.js';
-import { serviceNames } from './terminal.js';
+import { readTextStream } from '../shared/files/text-file.ts';
+import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/process/early-signals.ts';
+import { exitOnOldNode } from '../shared/process/node-version.ts';
+import { DeferredStop } from './deferred-stop.ts';
+import { standardOutput } from './output.ts';
+import { serviceNames } from './terminal.ts';
 
 disableDebuggerSignal(process);
 exitOnOldNode('slipway', process);
@@ -25,14 +25,14 @@ if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 const output = standardOutput(process);
 const deferredStop = new DeferredStop(process);
 
-const { runSlipway } = await import('./slipway.js');
+const { runSlipway } = await import('./slipway.ts');
 process.exitCode = await runSlipway(args, {
   ...output,
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
   openInput: () => process.stdin,
-  ask: isatty(0) ? async (question) => (await import('./ask.js')).ask(question, process) : undefined,
+  ask: isatty(0) ? async (question) => (await import('./ask.ts')).ask(question, process) : undefined,
   askHidden: isatty(0)
-    ? async (question) => (await import('./ask.js')).askHidden(question, process)
+    ? async (question) => (await import('./ask.ts')).askHidden(question, process)
     : undefined,
   now: () => new Date(),
   env: process.env,
@@ -44,6 +44,6 @@ process.exitCode = await runSlipway(args, {
   },
   deferStop: () => deferredStop.begin(),
   runService: async (name, flags) =>
-    (await import('./commands/services/run.js')).runService(name, flags, process),
+    (await import('./commands/services/run.ts')).runService(name, flags, process),
 });
 if (process.exitCode !== 0) deferredStop.raise();

@@ -1,7 +1,7 @@
 // Writes a command's output, and keeps the exit code truthful if the output is closed or cannot be written.
 
-import { errorCode } from '../shared/errors.js';
-import type { Terminal } from './terminal.js';
+import { errorCode } from '../shared/errors.ts';
+import type { Terminal } from './terminal.ts';
 
 /**
  * If standard output fails, a command that streams a list (and so calls `drained`) exits. Any other command runs to

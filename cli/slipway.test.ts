@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { slipway } from '../test/support/fakes/fake-terminal.js';
-import { commandNames, commandTable } from './command-table.js';
-import { serviceNames } from './terminal.js';
+import { slipway } from '../test/support/fakes/fake-terminal.ts';
+import { commandNames, commandTable } from './command-table.ts';
+import { serviceNames } from './terminal.ts';
 
 describe('the slipway command', () => {
   test('fits --help on one screen, with the common commands and the way to the others', async () => {

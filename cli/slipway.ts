@@ -1,21 +1,21 @@
 // Parses the command line, runs the command, and maps errors to messages and exit codes.
 
 import { Command, CommanderError, type Help } from 'commander';
-import { SettingsError } from '../client/settings-error.js';
-import { monthWarning } from '../shared/config/durations.js';
-import { suggestion } from '../shared/config/nearest.js';
-import { ConfigError } from '../shared/config-error.js';
-import { StartError } from '../shared/process/start-error.js';
-import { printable } from '../shared/telemetry/printable.js';
-import { productVersion } from '../shared/telemetry/version.js';
-import { TrustError } from '../shared/trust/trust-error.js';
-import { CommandError, exitCodes, SilentExitError } from './command-error.js';
-import { commandNames, commandTable } from './command-table.js';
-import { contextReminder } from './context-reminder.js';
-import { formatFullHelp, formatShortHelp } from './help/format.js';
-import { isHelpFlag, parseHelpRequest } from './help/request.js';
-import type { Terminal } from './terminal.js';
-import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmounted-paths.js';
+import { SettingsError } from '../client/settings-error.ts';
+import { monthWarning } from '../shared/config/durations.ts';
+import { suggestion } from '../shared/config/nearest.ts';
+import { ConfigError } from '../shared/config-error.ts';
+import { StartError } from '../shared/process/start-error.ts';
+import { printable } from '../shared/telemetry/printable.ts';
+import { productVersion } from '../shared/telemetry/version.ts';
+import { TrustError } from '../shared/trust/trust-error.ts';
+import { CommandError, exitCodes, SilentExitError } from './command-error.ts';
+import { commandNames, commandTable } from './command-table.ts';
+import { contextReminder } from './context-reminder.ts';
+import { formatFullHelp, formatShortHelp } from './help/format.ts';
+import { isHelpFlag, parseHelpRequest } from './help/request.ts';
+import type { Terminal } from './terminal.ts';
+import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmounted-paths.ts';
 
 /**
  * Runs one command and returns its exit code (see command-error.ts).
@@ -61,7 +61,7 @@ function reportError(error: unknown, terminal: Terminal): number {
 async function parseAndRun(typed: readonly string[], terminal: Terminal, paths: string[]): Promise<void> {
   const { args, showsAll } = parseHelpRequest(typed, commandNames);
   const slipway = await slipwayCommand(args, terminal, showsAll ? formatFullHelp : formatShortHelp);
-  if (args.some(isHelpFlag)) (await import('./help/examples.js')).addExamples(slipway);
+  if (args.some(isHelpFlag)) (await import('./help/examples.ts')).addExamples(slipway);
   slipway.hook('preAction', (_, command) => {
     paths.push(...pathArguments(command));
     refuseTemporaryPaths(paths, terminal.env);
@@ -84,7 +84,7 @@ function withContextLast(args: readonly string[]): readonly string[] {
 
 /** Serves the scripts of `slipway completion`. */
 async function complete(typed: readonly string[], terminal: Terminal): Promise<void> {
-  const { completionLines } = await import('./commands/completion/candidates.js');
+  const { completionLines } = await import('./commands/completion/candidates.ts');
   const before = typed.slice(0, -1);
   // A leading --context has no command yet, so its value is completed as for any command that connects.
   const isLeadingContext = before.length === 1 && before[0] === '--context';

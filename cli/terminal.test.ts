@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { warnOnce } from './terminal.js';
+import { warnOnce } from './terminal.ts';
 
 test('prints each warning once', () => {
   const terminal = { err: vi.fn(), shownWarnings: new Set<string>() };

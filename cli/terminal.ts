@@ -1,6 +1,6 @@
 // The interface between commands and their process, which tests replace with a fake.
 
-import type { TextOptions } from '../shared/files/text-file.js';
+import type { TextOptions } from '../shared/files/text-file.ts';
 
 export interface Terminal {
   /** Writes results to standard output. */

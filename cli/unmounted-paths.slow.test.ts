@@ -1,8 +1,8 @@
 import { readdirSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway, testFolder } from '../test/support/fakes/fake-terminal.js';
-import { explainUnmounted } from './unmounted-paths.js';
+import { slipway, testFolder } from '../test/support/fakes/fake-terminal.ts';
+import { explainUnmounted } from './unmounted-paths.ts';
 
 // As in most of the container, even root cannot create this file.
 const outside = '/etc/passwd/file';

@@ -6,11 +6,11 @@
 import { accessSync, constants, existsSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { errorCode, ignoreErrors } from '../shared/errors.js';
-import { isWithin } from '../shared/model/file-rules.js';
-import { printable } from '../shared/telemetry/printable.js';
-import { UsageError } from './command-error.js';
-import type { Terminal } from './terminal.js';
+import { errorCode, ignoreErrors } from '../shared/errors.ts';
+import { isWithin } from '../shared/model/file-rules.ts';
+import { printable } from '../shared/telemetry/printable.ts';
+import { UsageError } from './command-error.ts';
+import type { Terminal } from './terminal.ts';
 
 /** Returns the words of a parsed command that name a file on this host. An option's PATH is on a node. */
 export function pathArguments(command: Command): string[] {

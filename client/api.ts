@@ -1,22 +1,22 @@
 // Declares the client's public interface. The declarations need no gRPC or Node.js types.
 
-import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.js';
-import type * as authorities from '../shared/gen/readable/slipway/provisioner/v1/authorities.js';
-import type * as changes from '../shared/gen/readable/slipway/provisioner/v1/changes.js';
-import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.js';
-import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
-import type * as inspection from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
-import type * as operators from '../shared/gen/readable/slipway/provisioner/v1/operators.js';
-import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
-import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
-import type * as revisions from '../shared/gen/readable/slipway/provisioner/v1/revisions.js';
-import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.js';
-import type * as secrets from '../shared/gen/readable/slipway/provisioner/v1/secrets.js';
-import type * as tokens from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
-import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.js';
-import type { Position, PositionStore } from './position.js';
-import type { SlipwayError } from './slipway-error.js';
+import type { ListRefusalsResponse } from '../shared/gen/readable/slipway/discovery/v1/refusals.ts';
+import type * as authorities from '../shared/gen/readable/slipway/provisioner/v1/authorities.ts';
+import type * as changes from '../shared/gen/readable/slipway/provisioner/v1/changes.ts';
+import type * as events from '../shared/gen/readable/slipway/provisioner/v1/events.ts';
+import type * as fleet from '../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type * as identity from '../shared/gen/readable/slipway/provisioner/v1/identity.ts';
+import type * as inspection from '../shared/gen/readable/slipway/provisioner/v1/inspection.ts';
+import type * as operators from '../shared/gen/readable/slipway/provisioner/v1/operators.ts';
+import type * as plan from '../shared/gen/readable/slipway/provisioner/v1/plan.ts';
+import type * as provisioner from '../shared/gen/readable/slipway/provisioner/v1/provisioner.ts';
+import type * as revisions from '../shared/gen/readable/slipway/provisioner/v1/revisions.ts';
+import type * as rollouts from '../shared/gen/readable/slipway/provisioner/v1/rollouts.ts';
+import type * as secrets from '../shared/gen/readable/slipway/provisioner/v1/secrets.ts';
+import type * as tokens from '../shared/gen/readable/slipway/provisioner/v1/tokens.ts';
+import type * as webhooks from '../shared/gen/readable/slipway/provisioner/v1/webhooks.ts';
+import type { Position, PositionStore } from './position.ts';
+import type { SlipwayError } from './slipway-error.ts';
 
 /** The limits of a new token. */
 export interface TokenOptions {

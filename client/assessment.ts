@@ -1,7 +1,7 @@
 // Repeats a call that selects by health or finding until the provisioner has assessed every node.
 
-import { type Clock, sleep } from '../shared/async/clock.js';
-import { counted } from '../shared/text.js';
+import { type Clock, sleep } from '../shared/async/clock.ts';
+import { counted } from '../shared/text.ts';
 
 export interface AssessmentWait {
   /** Calls GetFleetHealth without a filter, which costs the provisioner less than the selection. */

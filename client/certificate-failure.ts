@@ -1,7 +1,7 @@
 // Recognises calls that failed because of a certificate, and gives the remedy.
 
 import { status } from '@grpc/grpc-js';
-import type { RpcError } from '../shared/grpc/errors.js';
+import type { RpcError } from '../shared/grpc/errors.ts';
 
 /** grpc-js reports a failed handshake only as text. */
 const expiredService = /TLS: certificate has expired/;

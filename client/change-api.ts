@@ -6,8 +6,8 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
-import { raceAbort } from '../shared/async/clock.js';
-import { messageOf } from '../shared/errors.js';
+import { raceAbort } from '../shared/async/clock.ts';
+import { messageOf } from '../shared/errors.ts';
 import {
   type ApplyChangeRequest,
   Change,
@@ -15,15 +15,15 @@ import {
   type PlanChangeRequest,
   type PlanChangeResponse,
   type ProposeUndoResponse,
-} from '../shared/gen/slipway/provisioner/v1/changes.js';
+} from '../shared/gen/slipway/provisioner/v1/changes.ts';
 import {
   ProposeRevisionResponse,
   type RevisionFiles,
   RevisionServiceService as revisions,
-} from '../shared/gen/slipway/provisioner/v1/revisions.js';
-import { RpcError } from '../shared/grpc/errors.js';
-import { pagesOf } from './pages.js';
-import type { Method } from './transport.js';
+} from '../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { RpcError } from '../shared/grpc/errors.ts';
+import { pagesOf } from './pages.ts';
+import type { Method } from './transport.ts';
 
 /** Makes a unary call. The `cause` of its error is the RpcError. */
 export type WireCall = <Req, Res>(method: Method<Req, Res>, request: NoInfer<Req>) => Promise<Res>;

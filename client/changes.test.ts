@@ -1,10 +1,10 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RpcError } from '../shared/grpc/errors.js';
-import { type ChangeCalls, Changes } from './changes.js';
-import { SettingsError } from './settings-error.js';
-import { SlipwayError, type StatusCode } from './slipway-error.js';
+import { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { RpcError } from '../shared/grpc/errors.ts';
+import { type ChangeCalls, Changes } from './changes.ts';
+import { SettingsError } from './settings-error.ts';
+import { SlipwayError, type StatusCode } from './slipway-error.ts';
 
 vi.mock('node:timers/promises', () => ({ setTimeout: async () => {} }));
 

@@ -1,23 +1,23 @@
 // Implements the client's methods for changes: validates their options, and converts them to and from wire types.
 
 import { randomUUID } from 'node:crypto';
-import { messageOf } from '../shared/errors.js';
-import type * as readable from '../shared/gen/readable/slipway/provisioner/v1/changes.js';
+import { messageOf } from '../shared/errors.ts';
+import type * as readable from '../shared/gen/readable/slipway/provisioner/v1/changes.ts';
 import {
   type Change,
   ChangeOptions,
   ChangeServiceService as changes,
   type ProposeUndoResponse,
   type ReviewedNodes,
-} from '../shared/gen/slipway/provisioner/v1/changes.js';
-import type { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.js';
-import { toDuration } from '../shared/grpc/time.js';
-import type { ApplyOptions, ChangeReview, ProfileFiles } from './api.js';
-import { ChangeApi, type ChangeSource, UncertainChangeError, type WireCall } from './change-api.js';
-import { readableMessage } from './readable.js';
-import { SettingsError } from './settings-error.js';
-import { SlipwayError } from './slipway-error.js';
-import type { Method } from './transport.js';
+} from '../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { NodeFilter } from '../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { toDuration } from '../shared/grpc/time.ts';
+import type { ApplyOptions, ChangeReview, ProfileFiles } from './api.ts';
+import { ChangeApi, type ChangeSource, UncertainChangeError, type WireCall } from './change-api.ts';
+import { readableMessage } from './readable.ts';
+import { SettingsError } from './settings-error.ts';
+import { SlipwayError } from './slipway-error.ts';
+import type { Method } from './transport.ts';
 
 export interface ChangeCalls {
   /** Rejects with SlipwayError. */

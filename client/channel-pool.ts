@@ -7,8 +7,8 @@ import {
   connectivityState,
   status,
 } from '@grpc/grpc-js';
-import { serviceChannelOptions } from '../shared/grpc/client/channel.js';
-import { abortableTarget } from './abortable-target.js';
+import { serviceChannelOptions } from '../shared/grpc/client/channel.ts';
+import { abortableTarget } from './abortable-target.ts';
 
 /** The largest response has the files of a revision, which are up to 64 MiB. */
 const channelOptions: ChannelOptions = {

@@ -1,61 +1,61 @@
 // Implements the public client on top of the transport.
 
-import { maxTimerMs, systemClock } from '../shared/async/clock.js';
-import { suggestion } from '../shared/config/nearest.js';
-import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.js';
-import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/provisioner/v1/inspection.js';
-import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.js';
-import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.js';
-import type { ListSecretsResponse } from '../shared/gen/readable/slipway/provisioner/v1/secrets.js';
-import type { ListTokensResponse } from '../shared/gen/readable/slipway/provisioner/v1/tokens.js';
-import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.js';
+import { maxTimerMs, systemClock } from '../shared/async/clock.ts';
+import { suggestion } from '../shared/config/nearest.ts';
+import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type { ListIdentitiesResponse } from '../shared/gen/readable/slipway/provisioner/v1/identity.ts';
+import type { ListProfileInputsResponse } from '../shared/gen/readable/slipway/provisioner/v1/inspection.ts';
+import type { PlanNodesResponse } from '../shared/gen/readable/slipway/provisioner/v1/plan.ts';
+import type { ListHostsResponse } from '../shared/gen/readable/slipway/provisioner/v1/provisioner.ts';
+import type { ListSecretsResponse } from '../shared/gen/readable/slipway/provisioner/v1/secrets.ts';
+import type { ListTokensResponse } from '../shared/gen/readable/slipway/provisioner/v1/tokens.ts';
+import { RefusalServiceService } from '../shared/gen/slipway/discovery/v1/refusals.ts';
 import {
   ApproveAuthoritiesRequest,
   AuthorityServiceService as authorities,
-} from '../shared/gen/slipway/provisioner/v1/authorities.js';
-import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeHealth } from '../shared/gen/slipway/provisioner/v1/findings.js';
+} from '../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { ProvisioningEventServiceService as eventLog } from '../shared/gen/slipway/provisioner/v1/events.ts';
+import { NodeHealth } from '../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   FleetServiceService as fleet,
   NodeFilter,
   NodeOrder,
   NodeState,
-} from '../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState } from '../shared/gen/slipway/provisioner/v1/host.js';
-import { IdentityServiceService as identities } from '../shared/gen/slipway/provisioner/v1/identity.js';
-import { InspectionServiceService as inspection } from '../shared/gen/slipway/provisioner/v1/inspection.js';
-import { OperatorServiceService as operators } from '../shared/gen/slipway/provisioner/v1/operators.js';
-import { PlanServiceService as plans } from '../shared/gen/slipway/provisioner/v1/plan.js';
-import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RevisionServiceService } from '../shared/gen/slipway/provisioner/v1/revisions.js';
+} from '../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState } from '../shared/gen/slipway/provisioner/v1/host.ts';
+import { IdentityServiceService as identities } from '../shared/gen/slipway/provisioner/v1/identity.ts';
+import { InspectionServiceService as inspection } from '../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { OperatorServiceService as operators } from '../shared/gen/slipway/provisioner/v1/operators.ts';
+import { PlanServiceService as plans } from '../shared/gen/slipway/provisioner/v1/plan.ts';
+import { ProvisionerServiceService as provisioner } from '../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RevisionServiceService } from '../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   RolloutOperation,
   RolloutServiceService as rollouts,
   StartRolloutRequest,
-} from '../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { SecretServiceService as secrets } from '../shared/gen/slipway/provisioner/v1/secrets.js';
-import { TokenServiceService as tokens } from '../shared/gen/slipway/provisioner/v1/tokens.js';
-import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { describeCallFailure } from '../shared/grpc/client/describe-failure.js';
-import { RpcError, statusName } from '../shared/grpc/errors.js';
-import { toDuration } from '../shared/grpc/time.js';
-import type { Client, ConnectOptions } from './api.js';
-import { type AssessmentWait, whenAssessed } from './assessment.js';
-import { certificateAdvice, isServiceUnverified } from './certificate-failure.js';
-import { Changes } from './changes.js';
-import { ignoredFields, ignoredFilter, ignoredOrder } from './compat/ignored-filter.js';
-import { readableItem, subscribe, wireEventFilter } from './events.js';
-import { pageSize, pagesOf } from './pages.js';
-import { readableResponse, wireFilter } from './readable.js';
-import { resolveSettings } from './settings.js';
-import { SettingsError } from './settings-error.js';
-import { SlipwayError, type StatusCode } from './slipway-error.js';
-import { takeSnapshot } from './snapshot.js';
-import { startRollout } from './start-rollout.js';
-import { tokenRequest } from './token-request.js';
-import { type Method, Transport } from './transport.js';
-import { inOrder, type Start, watchEvents } from './watch.js';
+} from '../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { SecretServiceService as secrets } from '../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { TokenServiceService as tokens } from '../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { WebhookServiceService as webhooks } from '../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { describeCallFailure } from '../shared/grpc/client/describe-failure.ts';
+import { RpcError, statusName } from '../shared/grpc/errors.ts';
+import { toDuration } from '../shared/grpc/time.ts';
+import type { Client, ConnectOptions } from './api.ts';
+import { type AssessmentWait, whenAssessed } from './assessment.ts';
+import { certificateAdvice, isServiceUnverified } from './certificate-failure.ts';
+import { Changes } from './changes.ts';
+import { ignoredFields, ignoredFilter, ignoredOrder } from './compat/ignored-filter.ts';
+import { readableItem, subscribe, wireEventFilter } from './events.ts';
+import { pageSize, pagesOf } from './pages.ts';
+import { readableResponse, wireFilter } from './readable.ts';
+import { resolveSettings } from './settings.ts';
+import { SettingsError } from './settings-error.ts';
+import { SlipwayError, type StatusCode } from './slipway-error.ts';
+import { takeSnapshot } from './snapshot.ts';
+import { startRollout } from './start-rollout.ts';
+import { tokenRequest } from './token-request.ts';
+import { type Method, Transport } from './transport.ts';
+import { inOrder, type Start, watchEvents } from './watch.ts';
 
 const defaultTimeoutMs = { quick: 10_000, slow: 90_000, change: 300_000 };
 

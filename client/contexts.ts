@@ -2,10 +2,10 @@
 
 import { readdirSync } from 'node:fs';
 import { isAbsolute, join, resolve } from 'node:path';
-import { suggestion } from '../shared/config/nearest.js';
-import { expandHome } from '../shared/files/home.js';
-import { readTextFile, TextFileError } from '../shared/files/text-file.js';
-import { SettingsError } from './settings-error.js';
+import { suggestion } from '../shared/config/nearest.ts';
+import { expandHome } from '../shared/files/home.ts';
+import { readTextFile, TextFileError } from '../shared/files/text-file.ts';
+import { SettingsError } from './settings-error.ts';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 

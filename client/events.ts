@@ -1,12 +1,12 @@
 // Turns the watch and the pages of the event log into single, readable events and gaps.
 
-import * as wire from '../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../shared/gen/slipway/provisioner/v1/host.js';
-import type { EventFilter, EventsOptions, GapEvent, SlipwayEvent } from './api.js';
-import { isPosition, type Position, type PositionStore } from './position.js';
-import { readableMessage, wireFilter } from './readable.js';
-import { SettingsError } from './settings-error.js';
-import { positionAfter, type Start, type WatchMessage } from './watch.js';
+import * as wire from '../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../shared/gen/slipway/provisioner/v1/host.ts';
+import type { EventFilter, EventsOptions, GapEvent, SlipwayEvent } from './api.ts';
+import { isPosition, type Position, type PositionStore } from './position.ts';
+import { readableMessage, wireFilter } from './readable.ts';
+import { SettingsError } from './settings-error.ts';
+import { positionAfter, type Start, type WatchMessage } from './watch.ts';
 
 export function wireEventFilter(filter: EventFilter = {}): wire.EventFilter {
   return wireFilter(filter, wire.EventFilter.create(), { types: wire.EventType, outcomes: Outcome });

@@ -5,12 +5,12 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { systemClock } from '../shared/async/clock.js';
-import { ConfigError } from '../shared/config-error.js';
-import { serviceCredentials } from '../shared/grpc/client/service-credentials.js';
-import { TlsFiles, type TlsPaths } from '../shared/tls/tls-files.js';
-import type { Peer, SettingsSources } from './settings.js';
-import { SettingsError } from './settings-error.js';
+import { systemClock } from '../shared/async/clock.ts';
+import { ConfigError } from '../shared/config-error.ts';
+import { serviceCredentials } from '../shared/grpc/client/service-credentials.ts';
+import { TlsFiles, type TlsPaths } from '../shared/tls/tls-files.ts';
+import type { Peer, SettingsSources } from './settings.ts';
+import { SettingsError } from './settings-error.ts';
 
 export interface Identity {
   readonly credentials: ChannelCredentials;

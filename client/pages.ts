@@ -1,6 +1,6 @@
 // Iterates over the pages of a list RPC.
 
-import { maxPageSize } from '../shared/grpc/pages.js';
+import { maxPageSize } from '../shared/grpc/pages.ts';
 
 /** The largest page that the services return. */
 export const pageSize = maxPageSize;

@@ -1,10 +1,10 @@
 // Event log positions, and a store that keeps one in a file.
 
 import { resolve } from 'node:path';
-import { expandHome } from '../shared/files/home.js';
-import { replaceFile } from '../shared/files/replace-file.js';
-import { readTextFileAsync } from '../shared/files/text-file.js';
-import { SettingsError } from './settings-error.js';
+import { expandHome } from '../shared/files/home.ts';
+import { replaceFile } from '../shared/files/replace-file.ts';
+import { readTextFileAsync } from '../shared/files/text-file.ts';
+import { SettingsError } from './settings-error.ts';
 
 /** A cursor that points just after one event. */
 export interface Position {

@@ -2,10 +2,10 @@
 // numbers instead of bigints, durations in milliseconds, and the cases of a oneof as plain fields.
 
 import type { DescField, DescMessage } from '@bufbuild/protobuf';
-import { suggestion } from '../shared/config/nearest.js';
-import type { Duration } from '../shared/gen/google/protobuf/duration.js';
-import { descriptors } from '../shared/grpc/descriptors.js';
-import { SlipwayError } from './slipway-error.js';
+import { suggestion } from '../shared/config/nearest.ts';
+import type { Duration } from '../shared/gen/google/protobuf/duration.ts';
+import { descriptors } from '../shared/grpc/descriptors.ts';
+import { SlipwayError } from './slipway-error.ts';
 
 type Fields = Record<string, unknown>;
 

@@ -2,9 +2,9 @@
 // address. The client makes the check, because the original may run an earlier release.
 
 import { status } from '@grpc/grpc-js';
-import type { GetStatusResponse } from '../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../shared/grpc/errors.js';
-import type { ContextRestore } from './contexts.js';
+import type { GetStatusResponse } from '../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../shared/grpc/errors.ts';
+import type { ContextRestore } from './contexts.ts';
 
 /** Returns undefined if the provisioner's store descends from the context's restore. */
 export function whyOtherSite(

@@ -1,9 +1,9 @@
 // Resolves the connection settings. Each comes from the first of: an option, the environment, the context, a default.
 
-import { expandHome } from '../shared/files/home.js';
-import { defaultPorts, tryNormaliseAddress } from '../shared/net/typed-address.js';
-import { type Context, type ContextRestore, Contexts, type Environment } from './contexts.js';
-import { SettingsError } from './settings-error.js';
+import { expandHome } from '../shared/files/home.ts';
+import { defaultPorts, tryNormaliseAddress } from '../shared/net/typed-address.ts';
+import { type Context, type ContextRestore, Contexts, type Environment } from './contexts.ts';
+import { SettingsError } from './settings-error.ts';
 
 export type Peer = 'provisioner' | 'discovery';
 

@@ -1,9 +1,9 @@
 // Lists the node records together with their position in the event log.
 
-import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type { Snapshot } from './api.js';
-import { pagesOf } from './pages.js';
-import { SlipwayError } from './slipway-error.js';
+import type { ListNodeRecordsResponse } from '../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type { Snapshot } from './api.ts';
+import { pagesOf } from './pages.ts';
+import { SlipwayError } from './slipway-error.ts';
 
 type FetchPage = (pageToken: string) => Promise<ListNodeRecordsResponse>;
 

@@ -3,9 +3,9 @@
 import type {
   StartRolloutRequest,
   UploadRolloutRequest,
-} from '../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { maxRolloutRequestBytes, nodesPerPart } from '../shared/model/rollout-limits.js';
-import { olderMaxRolloutNodes } from './compat/rollout-size.js';
+} from '../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { maxRolloutRequestBytes, nodesPerPart } from '../shared/model/rollout-limits.ts';
+import { olderMaxRolloutNodes } from './compat/rollout-size.ts';
 
 interface RolloutCalls<Rollout> {
   startRollout(request: StartRolloutRequest): Promise<{ readonly rollout?: Rollout }>;

@@ -1,9 +1,9 @@
 // Converts the limits of a new token to the request for IssueToken.
 
-import type { IssueTokenRequest } from '../shared/gen/slipway/provisioner/v1/tokens.js';
-import { toDuration } from '../shared/grpc/time.js';
-import type { TokenOptions } from './api.js';
-import { SettingsError } from './settings-error.js';
+import type { IssueTokenRequest } from '../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { toDuration } from '../shared/grpc/time.ts';
+import type { TokenOptions } from './api.ts';
+import { SettingsError } from './settings-error.ts';
 
 const maxUint32 = 2 ** 32 - 1;
 

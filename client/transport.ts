@@ -2,20 +2,20 @@
 
 import { setMaxListeners } from 'node:events';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';
-import { systemClock } from '../shared/async/clock.js';
+import { systemClock } from '../shared/async/clock.ts';
 import {
   type GetStatusResponse,
   ProvisionerServiceService,
-} from '../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.js';
-import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.js';
-import { RpcError } from '../shared/grpc/errors.js';
-import { isCertificateRejected, isServiceUnverified } from './certificate-failure.js';
-import { ChannelPool } from './channel-pool.js';
-import type { Identity } from './identity.js';
-import { assertRestoredSite, whyOtherSite } from './restore-check.js';
-import type { Settings, SettingsSources } from './settings.js';
-import { stalenessOf } from './staleness.js';
+} from '../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary, type UnaryMethod } from '../shared/grpc/client/call.ts';
+import { GuardedCredentials } from '../shared/grpc/client/guarded-credentials.ts';
+import { RpcError } from '../shared/grpc/errors.ts';
+import { isCertificateRejected, isServiceUnverified } from './certificate-failure.ts';
+import { ChannelPool } from './channel-pool.ts';
+import type { Identity } from './identity.ts';
+import { assertRestoredSite, whyOtherSite } from './restore-check.ts';
+import type { Settings, SettingsSources } from './settings.ts';
+import { stalenessOf } from './staleness.ts';
 
 /** A method of a generated service definition, such as `FleetServiceService.getFleetTotals`. */
 export interface Method<Req, Res> {
@@ -70,7 +70,7 @@ export class Transport {
     const { peer, tls } = settings;
     if (tls === undefined) return new Transport(settings, messages.warn);
     // The certificate code dominates the startup time, so it is imported only if TLS is used.
-    const { openIdentity } = await import('./identity.js');
+    const { openIdentity } = await import('./identity.ts');
     return new Transport(settings, messages.warn, await openIdentity(tls, peer, messages));
   }
 

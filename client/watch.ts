@@ -6,8 +6,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { backoffMs } from '../shared/async/backoff.js';
-import { maxTimerMs } from '../shared/async/clock.js';
+import { backoffMs } from '../shared/async/backoff.ts';
+import { maxTimerMs } from '../shared/async/clock.ts';
 import {
   type Event,
   type EventFilter,
@@ -17,10 +17,10 @@ import {
   ProvisioningEventServiceService,
   type WatchEventsRequest,
   type WatchEventsResponse,
-} from '../shared/gen/slipway/provisioner/v1/events.js';
-import { fromServiceError, RpcError } from '../shared/grpc/errors.js';
-import { isCertificateRejected, isServiceUnverified } from './certificate-failure.js';
-import type { Transport } from './transport.js';
+} from '../shared/gen/slipway/provisioner/v1/events.ts';
+import { fromServiceError, RpcError } from '../shared/grpc/errors.ts';
+import { isCertificateRejected, isServiceUnverified } from './certificate-failure.ts';
+import type { Transport } from './transport.ts';
 
 export type Start = NonNullable<WatchEventsRequest['start']>;
 

@@ -1,6 +1,6 @@
 // The error for an invalid configuration. It carries every problem that was found.
 
-import { maskPasswords } from './mask-passwords.js';
+import { maskPasswords } from './mask-passwords.ts';
 
 export interface Problem {
   /** Dotted path of the setting (`tls.mode`, `targets[1]`). Empty if the problem concerns the whole file. */

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { memoizeLast } from './memoize-last.js';
+import { memoizeLast } from './memoize-last.ts';
 
 it('computes again only if the input has changed, and accepts undefined as the first input', () => {
   let calls = 0;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clip, keepEnds } from './text.js';
+import { clip, keepEnds } from './text.ts';
 
 test('keeps text within the limit unchanged', () => {
   expect(clip('configured', 10)).toBe('configured');

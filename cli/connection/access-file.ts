@@ -3,17 +3,17 @@
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { Contexts } from '../../client/contexts.js';
-import { parseAddresses } from '../../client/settings.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { tryParseCertificate } from '../../shared/tls/certificate-chain.js';
-import { checkTlsTexts } from '../../shared/tls/tls-material.js';
-import { CommandError, UsageError } from '../command-error.js';
-import { readText } from '../files/read.js';
-import { writeAtomically } from '../files/write.js';
-import type { Terminal } from '../terminal.js';
-import { saveContext } from './context-store.js';
+import { Contexts } from '../../client/contexts.ts';
+import { parseAddresses } from '../../client/settings.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { tryParseCertificate } from '../../shared/tls/certificate-chain.ts';
+import { checkTlsTexts } from '../../shared/tls/tls-material.ts';
+import { CommandError, UsageError } from '../command-error.ts';
+import { readText } from '../files/read.ts';
+import { writeAtomically } from '../files/write.ts';
+import type { Terminal } from '../terminal.ts';
+import { saveContext } from './context-store.ts';
 
 const schema = z.object({
   format: z.literal(1),

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { awaitingAssessment } from './assessment.js';
-import type { Connection } from './connect.js';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { awaitingAssessment } from './assessment.ts';
+import type { Connection } from './connect.ts';
 
 async function select(unassessedAt: (seconds: number) => number) {
   const clock = new FakeClock();

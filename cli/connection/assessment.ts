@@ -1,13 +1,13 @@
 // Makes the calls of a command or the dashboard wait until a selection by health or finding is complete.
 
-import { type AssessmentWait, whenAssessed } from '../../client/assessment.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { counted } from '../../shared/text.js';
-import { CommandError } from '../command-error.js';
-import { ProgressLine } from '../presentation/text/progress.js';
-import type { Terminal } from '../terminal.js';
-import type { Connection } from './connect.js';
+import { type AssessmentWait, whenAssessed } from '../../client/assessment.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { counted } from '../../shared/text.ts';
+import { CommandError } from '../command-error.ts';
+import { ProgressLine } from '../presentation/text/progress.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Connection } from './connect.ts';
 
 type Call = Connection<unknown>['call'];
 

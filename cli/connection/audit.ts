@@ -6,11 +6,11 @@ import {
   EventFilter,
   EventType,
   type ProvisioningEventServiceService,
-} from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { eventTypesFor } from '../../shared/model/event-types.js';
-import { CommandError } from '../command-error.js';
-import type { Connection } from './connect.js';
+} from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { eventTypesFor } from '../../shared/model/event-types.ts';
+import { CommandError } from '../command-error.ts';
+import type { Connection } from './connect.ts';
 
 const types = eventTypesFor('audit').map((name) => EventType[name]);
 

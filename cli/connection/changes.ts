@@ -4,17 +4,17 @@ import {
   type Change,
   ChangeServiceService as changes,
   type ListChangesResponse,
-} from '../../shared/gen/slipway/provisioner/v1/changes.js';
+} from '../../shared/gen/slipway/provisioner/v1/changes.ts';
 import {
   type Rollout,
   RolloutServiceService as rollouts,
-} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { quote } from '../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../command-error.js';
-import type { Connection } from './connect.js';
-import { isUnimplemented } from './extra.js';
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { quote } from '../../shared/text.ts';
+import { CommandError, exitCodes, UsageError } from '../command-error.ts';
+import type { Connection } from './connect.ts';
+import { isUnimplemented } from './extra.ts';
 
 type Caller = Pick<Connection<unknown>, 'call'>;
 

@@ -1,22 +1,22 @@
 // Opens the client's transport for the duration of one command. Commands use the wire types, which `--json` prints.
 
-import { type Method, Transport } from '../../client/transport.js';
-import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
-import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
-import { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.js';
-import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import type { FilterOptions } from '../options/node-filter.js';
-import type { Terminal } from '../terminal.js';
-import { awaitingAssessment } from './assessment.js';
-import { awaitingCurrentRecords } from './current-records.js';
-import { toCommandError } from './failure.js';
-import { type ConnectionOptions, flagOf, type Peer, resolveTarget, type Target } from './options.js';
+import { type Method, Transport } from '../../client/transport.ts';
+import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import type { FilterOptions } from '../options/node-filter.ts';
+import type { Terminal } from '../terminal.ts';
+import { awaitingAssessment } from './assessment.ts';
+import { awaitingCurrentRecords } from './current-records.ts';
+import { toCommandError } from './failure.ts';
+import { type ConnectionOptions, flagOf, type Peer, resolveTarget, type Target } from './options.ts';
 
 export interface Connection<Service> {
   /** The service's methods, to pass to `call`. */

@@ -1,8 +1,8 @@
 // Changes the saved contexts.
 
 import { mkdir, rm } from 'node:fs/promises';
-import type { Context, Contexts } from '../../client/contexts.js';
-import { writeAtomically } from '../files/write.js';
+import type { Context, Contexts } from '../../client/contexts.ts';
+import { writeAtomically } from '../files/write.ts';
 
 /**
  * Saves a context, and makes it the current one if there is none.

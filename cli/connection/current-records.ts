@@ -1,10 +1,10 @@
 // Keeps a command from acting on node records that may be out of date.
 
 import { setTimeout } from 'node:timers/promises';
-import { stalenessOf } from '../../client/staleness.js';
-import { CommandError, exitCodes } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import type { Connection } from './connect.js';
+import { stalenessOf } from '../../client/staleness.ts';
+import { CommandError, exitCodes } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Connection } from './connect.ts';
 
 type Call = Connection<unknown>['call'];
 

@@ -1,9 +1,9 @@
 // Makes optional calls, whose failure is shown instead of ending the command.
 
 import { status } from '@grpc/grpc-js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { CommandError } from '../command-error.js';
-import type { Extra } from '../presentation/status/extras.js';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { CommandError } from '../command-error.ts';
+import type { Extra } from '../presentation/status/extras.ts';
 
 /** These calls need the cluster's database, whose outage must not hold up the status that reports it. */
 export const extraTimeoutMs = 3000;

@@ -1,11 +1,11 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { EventFilter } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { invalidField, RpcError } from '../../shared/grpc/errors.js';
-import { snakeCase } from '../../shared/text.js';
-import { toCommandError } from './failure.js';
-import type { Target } from './options.js';
+import { EventFilter } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { invalidField, RpcError } from '../../shared/grpc/errors.ts';
+import { snakeCase } from '../../shared/text.ts';
+import { toCommandError } from './failure.ts';
+import type { Target } from './options.ts';
 
 function messageFor(
   target: Partial<Target>,

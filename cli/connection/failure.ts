@@ -1,14 +1,14 @@
 // Maps a failed RPC to an error message and an exit code.
 
 import { status } from '@grpc/grpc-js';
-import { certificateAdvice, isServiceUnverified } from '../../client/certificate-failure.js';
-import { addressVariable, defaultAddress } from '../../client/settings.js';
-import { formatDuration } from '../../shared/config/durations.js';
-import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
-import { type RpcError, statusName } from '../../shared/grpc/errors.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError, type ExitCode, exitCodes } from '../command-error.js';
-import type { Peer, Target } from './options.js';
+import { certificateAdvice, isServiceUnverified } from '../../client/certificate-failure.ts';
+import { addressVariable, defaultAddress } from '../../client/settings.ts';
+import { formatDuration } from '../../shared/config/durations.ts';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.ts';
+import { type RpcError, statusName } from '../../shared/grpc/errors.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError, type ExitCode, exitCodes } from '../command-error.ts';
+import type { Peer, Target } from './options.ts';
 
 const adminHint = `. Select an admin's --context; "slipway operator add NAME --admin" creates its access file`;
 

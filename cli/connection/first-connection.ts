@@ -1,11 +1,11 @@
 // Calls the provisioner's operator service through the first of several connections that works.
 
 import { status } from '@grpc/grpc-js';
-import type { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import type { Terminal } from '../terminal.js';
-import { type Connection, withOperators } from './connect.js';
-import type { ConnectionOptions } from './options.js';
+import type { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import type { Terminal } from '../terminal.ts';
+import { type Connection, withOperators } from './connect.ts';
+import type { ConnectionOptions } from './options.ts';
 
 export type OperatorConnection = Connection<typeof OperatorServiceService>;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ListNodeRecordsResponse, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { matchesGlob } from '../../shared/model/name-pattern.js';
-import { checkFilter } from './names.js';
+import { ListNodeRecordsResponse, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { matchesGlob } from '../../shared/model/name-pattern.ts';
+import { checkFilter } from './names.ts';
 
 /** Checks a filter on a site whose one node has no profile, and is unknown for the reason. */
 function check(filter: Partial<NodeFilter>, reason = '') {

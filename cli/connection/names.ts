@@ -1,10 +1,10 @@
 // Suggests the full name for a short one, and detects filters that select other nodes than the operator means.
 
-import { NodeFilter, type NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError, UsageError } from '../command-error.js';
-import { extra } from './extra.js';
-import type { PlanApi } from './plan.js';
+import { NodeFilter, type NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError, UsageError } from '../command-error.ts';
+import { extra } from './extra.ts';
+import type { PlanApi } from './plan.ts';
 
 type Lister = Pick<PlanApi, 'listNodeRecords'>;
 

@@ -3,12 +3,12 @@
 import type {
   GetStatusResponse,
   ProvisionerServiceService,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { obstacleOf } from '../../shared/grpc/obstacle.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
-import { type Terminal, warnOnce } from '../terminal.js';
-import type { Connection } from './connect.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { obstacleOf } from '../../shared/grpc/obstacle.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError } from '../command-error.ts';
+import { type Terminal, warnOnce } from '../terminal.ts';
+import type { Connection } from './connect.ts';
 
 /** Returns a warning for a request that has succeeded but needs a run. A failed status call gives none. */
 export async function obstacleWarning(

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { resolveTarget } from './options.js';
+import { resolveTarget } from './options.ts';
 
 const tls = { tlsCert: 'c.pem', tlsKey: 'k.pem', tlsCa: 'ca.pem' };
 const variables = { SLIPWAY_TLS_CERT: 'C.pem', SLIPWAY_TLS_KEY: 'K.pem', SLIPWAY_TLS_CA: 'CA.pem' };

@@ -1,7 +1,7 @@
 // Defines and resolves the connection options: context, address, TLS files and timeout.
 
 import { Command, Option } from 'commander';
-import type { ContextRestore } from '../../client/contexts.js';
+import type { ContextRestore } from '../../client/contexts.ts';
 import {
   addressVariable,
   defaultAddress,
@@ -9,13 +9,13 @@ import {
   type Peer,
   resolveSettings,
   type Settings,
-} from '../../client/settings.js';
-import { durationMs } from '../../shared/config/durations.js';
-import { joinWords } from '../../shared/process/shell-words.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { connectionHeading, usualTimeout } from '../help/format.js';
-import { parseTimeout } from '../options/parsers.js';
-import type { Terminal } from '../terminal.js';
+} from '../../client/settings.ts';
+import { durationMs } from '../../shared/config/durations.ts';
+import { joinWords } from '../../shared/process/shell-words.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { connectionHeading, usualTimeout } from '../help/format.ts';
+import { parseTimeout } from '../options/parsers.ts';
+import type { Terminal } from '../terminal.ts';
 
 export type { Peer };
 

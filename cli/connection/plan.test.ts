@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { ListNodeRecordsResponse, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { PlanNodesResponse, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { failedElsewhere, fetchPlan, type PlanApi } from './plan.js';
+import { ListNodeRecordsResponse, NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.ts';
+import { PlanNodesResponse, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { failedElsewhere, fetchPlan, type PlanApi } from './plan.ts';
 
 test.each([
   ['the files', 'b-1', { revisionChanged: true, revision: 'b-1' }],

@@ -1,30 +1,30 @@
 // Reads all pages of a plan.
 
-import { ignoredFields } from '../../client/compat/ignored-filter.js';
-import { pageSize, pagesOf } from '../../client/pages.js';
+import { ignoredFields } from '../../client/compat/ignored-filter.ts';
+import { pageSize, pagesOf } from '../../client/pages.ts';
 import {
   FleetServiceService,
   type ListNodeRecordsRequest,
   type ListNodeRecordsResponse,
   NodeFilter,
   type NodeRecord,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { UpdateState } from '../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type NodePlan,
   type PlanNodesRequest,
   PlanNodesResponse,
   PlanResult,
   PlanServiceService,
-} from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { whyLeftOut } from '../../shared/model/plan-selection.js';
-import { withoutSecrets } from '../../shared/model/profiles-revision.js';
-import { CommandError } from '../command-error.js';
-import { enumName } from '../presentation/text/enum-name.js';
-import type { ReportNodes } from '../presentation/text/progress.js';
-import type { Connection } from './connect.js';
-import { extra } from './extra.js';
-import { checked } from './records.js';
+} from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { whyLeftOut } from '../../shared/model/plan-selection.ts';
+import { withoutSecrets } from '../../shared/model/profiles-revision.ts';
+import { CommandError } from '../command-error.ts';
+import { enumName } from '../presentation/text/enum-name.ts';
+import type { ReportNodes } from '../presentation/text/progress.ts';
+import type { Connection } from './connect.ts';
+import { extra } from './extra.ts';
+import { checked } from './records.ts';
 
 export interface Plan extends PlanNodesResponse {
   /**

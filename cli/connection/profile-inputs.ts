@@ -1,16 +1,16 @@
 // Reads the stored inputs with which a command evaluates profiles for the fleet.
 
-import { ignoredFields } from '../../client/compat/ignored-filter.js';
-import { pageSize, pagesOf } from '../../client/pages.js';
-import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { ignoredFields } from '../../client/compat/ignored-filter.ts';
+import { pageSize, pagesOf } from '../../client/pages.ts';
+import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   InspectionServiceService as inspection,
   type NodeProfileInput,
-} from '../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { parseIdentity } from '../../shared/model/identity.js';
-import type { DiffInput } from '../presentation/diff/report.js';
-import type { Connection } from './connect.js';
-import { checked } from './records.js';
+} from '../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { parseIdentity } from '../../shared/model/identity.ts';
+import type { DiffInput } from '../presentation/diff/report.ts';
+import type { Connection } from './connect.ts';
+import { checked } from './records.ts';
 
 /** @throws CommandError */
 export async function* profileInputPages(

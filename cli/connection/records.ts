@@ -1,7 +1,7 @@
 // Reads node records page by page, and their totals and health.
 
-import { ignoredFilter, ignoredOrder } from '../../client/compat/ignored-filter.js';
-import { pageSize } from '../../client/pages.js';
+import { ignoredFilter, ignoredOrder } from '../../client/compat/ignored-filter.ts';
+import { pageSize } from '../../client/pages.ts';
 import type {
   FleetServiceService,
   GetFleetHealthResponse,
@@ -9,11 +9,11 @@ import type {
   ListNodeRecordsRequest,
   NodeFilter,
   NodeRecord,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { CommandError } from '../command-error.js';
-import type { Extra } from '../presentation/status/extras.js';
-import type { Connection } from './connect.js';
-import { extra } from './extra.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { CommandError } from '../command-error.ts';
+import type { Extra } from '../presentation/status/extras.ts';
+import type { Connection } from './connect.ts';
+import { extra } from './extra.ts';
 
 export type FleetConnection = Connection<FleetServiceService>;
 

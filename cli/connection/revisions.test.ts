@@ -1,5 +1,5 @@
 import { expect, test, vi } from 'vitest';
-import { findRevision } from './revisions.js';
+import { findRevision } from './revisions.ts';
 
 test.each(['6dec1abe', '6dec1abe69b46091', '6dec1abe69b46091-9f031498', '6dec1abe-9f031498'])(
   'finds the revision %s',

@@ -1,19 +1,19 @@
 // Connects to a site that publishes its profiles, and reads its stored revisions.
 
-import type { Bundle } from '../../services/provisioner/offline/profiles.js';
-import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import type { Bundle } from '../../services/provisioner/offline/profiles.ts';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type Revision,
   RevisionFiles,
   RevisionServiceService as revisions,
-} from '../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { withoutSecrets } from '../../shared/model/profiles-revision.js';
-import { quote } from '../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import { minPrefixLength, type Resolved, resolveId } from './changes.js';
-import { type Connection, withProvisioner } from './connect.js';
-import { isUnimplemented } from './extra.js';
+} from '../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { withoutSecrets } from '../../shared/model/profiles-revision.ts';
+import { quote } from '../../shared/text.ts';
+import { CommandError, exitCodes, UsageError } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
+import { minPrefixLength, type Resolved, resolveId } from './changes.ts';
+import { type Connection, withProvisioner } from './connect.ts';
+import { isUnimplemented } from './extra.ts';
 
 type Caller = Pick<Connection<unknown>, 'call'>;
 

@@ -1,9 +1,9 @@
 // Names the site that a connection leads to, because the current context may not be the intended one.
 
-import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
-import type { Connection } from './connect.js';
+import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError } from '../command-error.ts';
+import type { Connection } from './connect.ts';
 
 type SiteConnection = Pick<Connection<unknown>, 'call' | 'transport'>;
 

@@ -1,9 +1,9 @@
 // Connects to the provisioner's token service, which older releases lack.
 
-import { pageSize, pagesOf } from '../../client/pages.js';
-import { TokenServiceService, type TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { newerService } from './compat/newer-service.js';
-import type { Connection } from './connect.js';
+import { pageSize, pagesOf } from '../../client/pages.ts';
+import { TokenServiceService, type TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { newerService } from './compat/newer-service.ts';
+import type { Connection } from './connect.ts';
 
 export type TokenConnection = Connection<typeof TokenServiceService>;
 

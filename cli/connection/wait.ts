@@ -1,12 +1,12 @@
 // Waits for a provisioner that is still starting.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isServiceUnverified } from '../../client/certificate-failure.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { CommandError, exitCodes } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import { withProvisioner } from './connect.js';
-import type { ConnectionOptions } from './options.js';
+import { isServiceUnverified } from '../../client/certificate-failure.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { CommandError, exitCodes } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
+import { withProvisioner } from './connect.ts';
+import type { ConnectionOptions } from './options.ts';
 
 const maxWaitMs = 120_000;
 const retryMs = 500;

@@ -1,11 +1,11 @@
 // Adapts the client's watch to commands: their errors, outage notices, stop signal and output backpressure.
 
-import { type WatchMessage, type WatchOptions, watchEvents } from '../../client/watch.js';
-import type { Event, LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import type { Terminal } from '../terminal.js';
-import type { Connection } from './connect.js';
-import { toCommandError } from './failure.js';
+import { type WatchMessage, type WatchOptions, watchEvents } from '../../client/watch.ts';
+import type { Event, LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import type { Terminal } from '../terminal.ts';
+import type { Connection } from './connect.ts';
+import { toCommandError } from './failure.ts';
 
 /** Selects events by their details, which the provisioner's filter cannot do. */
 export type EventPredicate = (event: Event) => boolean;

@@ -1,12 +1,12 @@
 // Runs the demo with its dashboard.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { connect } from '../../client/index.js';
-import { messageOf } from '../../shared/errors.js';
-import { serveDashboard } from '../ui/serve.js';
-import type { Stack } from './launch/stack.js';
-import { type DemoOptions, type DemoUi, hasTour } from './options.js';
-import { runTour } from './tour.js';
+import { connect } from '../../client/index.ts';
+import { messageOf } from '../../shared/errors.ts';
+import { serveDashboard } from '../ui/serve.ts';
+import type { Stack } from './launch/stack.ts';
+import { type DemoOptions, type DemoUi, hasTour } from './options.ts';
+import { runTour } from './tour.ts';
 
 const timeoutMs = 10_000;
 const pollIntervalMs = 200;

@@ -2,16 +2,16 @@
 
 import { setTimeout as wait } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { quoteWord } from '../../shared/process/shell-words.js';
-import { projectRoot } from '../files/project-root.js';
-import { ProgressDisplay, type Screen } from './display.js';
-import { ServiceEndedError } from './launch/service-process.js';
-import { Stack } from './launch/stack.js';
-import { prepareMixedFleet } from './mixed-fleet.js';
-import { type DemoOptions, usesProfiles } from './options.js';
-import { writeProfiles } from './profiles.js';
-import { initialProgress, ProgressTracker, readProgress } from './progress.js';
-import type { DemoResult } from './summary.js';
+import { quoteWord } from '../../shared/process/shell-words.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { ProgressDisplay, type Screen } from './display.ts';
+import { ServiceEndedError } from './launch/service-process.ts';
+import { Stack } from './launch/stack.ts';
+import { prepareMixedFleet } from './mixed-fleet.ts';
+import { type DemoOptions, usesProfiles } from './options.ts';
+import { writeProfiles } from './profiles.ts';
+import { initialProgress, ProgressTracker, readProgress } from './progress.ts';
+import type { DemoResult } from './summary.ts';
 
 /** The demo gives up if progress does not change for this long. */
 export const stallTimeoutMs = 60_000;

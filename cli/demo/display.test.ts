@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { ProgressDisplay, progressLine } from './display.js';
-import { initialProgress } from './progress.js';
+import { ProgressDisplay, progressLine } from './display.ts';
+import { initialProgress } from './progress.ts';
 
 const some = { ...initialProgress, queued: 7, running: 3, restarting: 2, confirmed: 15 };
 

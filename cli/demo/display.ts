@@ -1,6 +1,6 @@
 // Displays the demo's progress: one updating line on a terminal, otherwise at most one line per second.
 
-import type { Progress } from './progress.js';
+import type { Progress } from './progress.ts';
 
 /** The part of standard output that the display uses. */
 export interface Screen {

@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { countsOf } from '../../services/mock-node/offline/personas.js';
+import { countsOf } from '../../services/mock-node/offline/personas.ts';
 
 const personas = { healthy: 80, slow: 13, flapping: 2, dead: 3, lying: 1.5, cloned: 0.5 };
 

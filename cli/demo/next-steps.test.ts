@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../files/project-root.js';
-import { nextStepLines } from './next-steps.js';
+import { projectRoot } from '../files/project-root.ts';
+import { nextStepLines } from './next-steps.ts';
 
 const root = projectRoot();
 

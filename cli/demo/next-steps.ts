@@ -2,8 +2,8 @@
 
 import { existsSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { joinWords } from '../../shared/process/shell-words.js';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { joinWords } from '../../shared/process/shell-words.ts';
 
 /** The command line that starts the demo, up to its flags. */
 export type DemoCommand = 'slipway demo' | 'npm run demo --';

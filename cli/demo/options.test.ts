@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseDemoOptions } from './options.js';
+import { parseDemoOptions } from './options.ts';
 
 test('defaults to 25 nodes, the example helper, TLS and exiting at the end', () => {
   expect(parseDemoOptions([])).toEqual({

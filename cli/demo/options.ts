@@ -1,11 +1,11 @@
 // Parses the demo's command line.
 
 import { parseArgs } from 'node:util';
-import { messageOf } from '../../shared/errors.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { collectLabel } from '../options/parsers.js';
-import { parsePort } from '../ui/port.js';
-import type { RehearsalOptions } from './rehearsal/inputs.js';
+import { messageOf } from '../../shared/errors.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { collectLabel } from '../options/parsers.ts';
+import { parsePort } from '../ui/port.ts';
+import type { RehearsalOptions } from './rehearsal/inputs.ts';
 
 export interface DemoOptions {
   /** From 1 to 20,000. */

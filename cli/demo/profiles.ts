@@ -1,8 +1,8 @@
 // Writes the demo's profiles, and makes the edit that the dashboard demo rolls out.
 
 import { join } from 'node:path';
-import { writeAtomically } from '../files/write.js';
-import { authoritySettings, createAuthorities } from '../site/certs/authorities.js';
+import { writeAtomically } from '../files/write.ts';
+import { authoritySettings, createAuthorities } from '../site/certs/authorities.ts';
 
 /** In the dashboard demo, a node's role depends on the last digit of its number. Otherwise every node is `web`. */
 const profiles = `profiles:

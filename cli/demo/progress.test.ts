@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { Samples } from './launch/scrape.js';
-import { initialProgress, ProgressTracker, readProgress } from './progress.js';
+import { Samples } from './launch/scrape.ts';
+import { initialProgress, ProgressTracker, readProgress } from './progress.ts';
 
 const scraped = new Samples(`
 # HELP slipway_provisioner_hosts hosts

@@ -1,6 +1,6 @@
 // Reads the demo's progress from the provisioner's metrics and decides when the demo is finished.
 
-import type { Samples } from './launch/scrape.js';
+import type { Samples } from './launch/scrape.ts';
 
 export interface Progress {
   readonly queued: number;

@@ -1,23 +1,23 @@
 // Runs `slipway demo --profiles`: provisions managed mock nodes with a site's own profiles, and prints the report.
 
 import { resolve } from 'node:path';
-import { connect } from '../../client/index.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { expandHome } from '../../shared/files/home.js';
-import { readTextStream } from '../../shared/files/text-file.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { UsageError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import { stallTimeoutMs } from './demo.js';
-import { ProgressDisplay } from './display.js';
-import type { Stack } from './launch/stack.js';
-import type { DemoUi } from './options.js';
-import { readProgress } from './progress.js';
-import { brokenNodeLines } from './rehearsal/broken-profiles.js';
-import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.js';
-import { reportLines } from './rehearsal/report.js';
-import { followNodes, isDeferredByProfile } from './rehearsal/results.js';
-import { startNodes, startSite, withoutSettings } from './rehearsal/site.js';
+import { connect } from '../../client/index.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { expandHome } from '../../shared/files/home.ts';
+import { readTextStream } from '../../shared/files/text-file.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { UsageError } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
+import { stallTimeoutMs } from './demo.ts';
+import { ProgressDisplay } from './display.ts';
+import type { Stack } from './launch/stack.ts';
+import type { DemoUi } from './options.ts';
+import { readProgress } from './progress.ts';
+import { brokenNodeLines } from './rehearsal/broken-profiles.ts';
+import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.ts';
+import { reportLines } from './rehearsal/report.ts';
+import { followNodes, isDeferredByProfile } from './rehearsal/results.ts';
+import { startNodes, startSite, withoutSettings } from './rehearsal/site.ts';
 
 const callTimeoutMs = 60_000;
 
@@ -59,7 +59,7 @@ export async function rehearse(
   const warnings = await startSite(stack, rehearsal, stop);
   printErrors(warnings.map((warning) => `warning: ${warning}`));
   if (ui === undefined) return await provisionNodes(stack, rehearsal, stop);
-  const { serveStackDashboard, watchServices } = await import('./dashboard.js');
+  const { serveStackDashboard, watchServices } = await import('./dashboard.ts');
   let succeeded = false;
   await serveStackDashboard(stack, ui, withoutSettings(process.env), async () => {
     succeeded = await provisionNodes(stack, rehearsal, stop);

@@ -3,16 +3,16 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { LmdbLoadError, loadLmdb } from '../../services/provisioner/offline/lmdb.js';
-import { messageOf } from '../../shared/errors.js';
-import { count } from '../../shared/text.js';
-import { projectRoot } from '../files/project-root.js';
-import { followDemo, prepareDemo } from './demo.js';
-import type { Stack } from './launch/stack.js';
-import { type DemoCommand, nextStepLines } from './next-steps.js';
-import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.js';
-import type { RehearsalOptions } from './rehearsal/inputs.js';
-import { summaryLines } from './summary.js';
+import { LmdbLoadError, loadLmdb } from '../../services/provisioner/offline/lmdb.ts';
+import { messageOf } from '../../shared/errors.ts';
+import { count } from '../../shared/text.ts';
+import { projectRoot } from '../files/project-root.ts';
+import { followDemo, prepareDemo } from './demo.ts';
+import type { Stack } from './launch/stack.ts';
+import { type DemoCommand, nextStepLines } from './next-steps.ts';
+import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.ts';
+import type { RehearsalOptions } from './rehearsal/inputs.ts';
+import { summaryLines } from './summary.ts';
 
 /** The part in which the standard demo and a rehearsal differ. */
 interface Scenario {
@@ -79,7 +79,7 @@ function standardDemo(options: DemoOptions, command: DemoCommand): Scenario {
     prepare: (directory) => prepareDemo(options, directory),
     run: async (stack, stop) => {
       if (ui !== undefined) {
-        await (await import('./dashboard.js')).showDashboard(stack, { ...options, ui }, stop);
+        await (await import('./dashboard.ts')).showDashboard(stack, { ...options, ui }, stop);
         return true;
       }
       await stack.start('discovery', { signal: stop });
@@ -100,7 +100,7 @@ function standardDemo(options: DemoOptions, command: DemoCommand): Scenario {
 
 /** A failure only prints a warning, because the exit code states whether the nodes were confirmed. */
 async function showSampleNode(stack: Stack, stop: AbortSignal): Promise<void> {
-  const { readSampleNode, sampleNodeLines } = await import('./sample-node.js');
+  const { readSampleNode, sampleNodeLines } = await import('./sample-node.ts');
   try {
     printLine(['', ...sampleNodeLines(await readSampleNode(stack, stop))].join('\n'));
   } catch (error) {
@@ -110,8 +110,8 @@ async function showSampleNode(stack: Stack, stop: AbortSignal): Promise<void> {
 
 /** @returns the scenario, or the exit code after printing why the profiles cannot be rehearsed */
 async function rehearsalOf({ ui }: DemoOptions, options: RehearsalOptions): Promise<Scenario | 1 | 2> {
-  const { loadRehearsal, rehearse } = await import('./rehearse.js');
-  const { prepareSite } = await import('./rehearsal/site.js');
+  const { loadRehearsal, rehearse } = await import('./rehearse.ts');
+  const { prepareSite } = await import('./rehearsal/site.ts');
   const rehearsal = await loadRehearsal(options);
   if (typeof rehearsal === 'number') return rehearsal;
   return {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type SampleNode, sampleNodeLines } from './sample-node.js';
+import { type SampleNode, sampleNodeLines } from './sample-node.ts';
 
 const node: SampleNode = {
   identity: 'n1',

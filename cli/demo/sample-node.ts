@@ -1,14 +1,14 @@
 // Shows one node of the demo: the steps of its run, from the event log, and the files that it has installed.
 
 import { join } from 'node:path';
-import { type Client, connect, type EventOf } from '../../client/index.js';
-import { type InstalledFile, readInstalledFiles } from '../../services/mock-node/offline/installed.js';
-import type { StepCompleted } from '../../shared/gen/readable/slipway/provisioner/v1/events.js';
-import { Step } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { stepName } from '../presentation/describe/states.js';
-import { formatSpan } from '../presentation/text/time.js';
-import type { Stack } from './launch/stack.js';
+import { type Client, connect, type EventOf } from '../../client/index.ts';
+import { type InstalledFile, readInstalledFiles } from '../../services/mock-node/offline/installed.ts';
+import type { StepCompleted } from '../../shared/gen/readable/slipway/provisioner/v1/events.ts';
+import { Step } from '../../shared/gen/slipway/provisioner/v1/host.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { stepName } from '../presentation/describe/states.ts';
+import { formatSpan } from '../presentation/text/time.ts';
+import type { Stack } from './launch/stack.ts';
 
 export interface SampleNode {
   readonly identity: string;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { initialProgress } from './progress.js';
-import { summaryLines } from './summary.js';
+import { initialProgress } from './progress.ts';
+import { summaryLines } from './summary.ts';
 
 test('prints one line if every node was confirmed', () => {
   const progress = { ...initialProgress, confirmed: 25 };

@@ -1,8 +1,8 @@
 // Formats the demo's final summary, with an example of each failure reason from the provisioner's log.
 
-import { printable } from '../../shared/telemetry/printable.js';
-import { summariseLines } from '../presentation/text/multiline.js';
-import type { Progress } from './progress.js';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { summariseLines } from '../presentation/text/multiline.ts';
+import type { Progress } from './progress.ts';
 
 export interface DemoResult {
   readonly nodes: number;

@@ -2,13 +2,13 @@
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Client } from '../../client/index.js';
-import { count } from '../../shared/text.js';
-import type { Stack } from './launch/stack.js';
-import { mintToken } from './launch/trust.js';
-import { until } from './launch/until.js';
-import { faultFile, reliableNodes } from './mixed-fleet.js';
-import { editWebProfile } from './profiles.js';
+import type { Client } from '../../client/index.ts';
+import { count } from '../../shared/text.ts';
+import type { Stack } from './launch/stack.ts';
+import { mintToken } from './launch/trust.ts';
+import { until } from './launch/until.ts';
+import { faultFile, reliableNodes } from './mixed-fleet.ts';
+import { editWebProfile } from './profiles.ts';
 
 const newMachines = 3;
 /** With the delay below, the rollout of a large fleet takes about a minute. */

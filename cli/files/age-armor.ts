@@ -1,7 +1,7 @@
 // Decodes the ASCII armor of an age file as a stream. The decoder of age-encryption needs the whole file in memory.
 
-import { LineSplitter } from '../../shared/files/chunks.js';
-import type { Chunks } from './streams.js';
+import { LineSplitter } from '../../shared/files/chunks.ts';
+import type { Chunks } from './streams.ts';
 
 const beginLine = '-----BEGIN AGE ENCRYPTED FILE-----';
 const endLine = '-----END AGE ENCRYPTED FILE-----';

@@ -1,15 +1,15 @@
 // Reads a command's input from a file, or from standard input for "-".
 
-import { messageOf } from '../../shared/errors.js';
-import { expandHome } from '../../shared/files/home.js';
+import { messageOf } from '../../shared/errors.ts';
+import { expandHome } from '../../shared/files/home.ts';
 import {
   maxFileBytes,
   readTextFileAsync,
   TextFileError,
   type TextOptions,
-} from '../../shared/files/text-file.js';
-import { UsageError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
+} from '../../shared/files/text-file.ts';
+import { UsageError } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
 
 export interface InputOptions extends Pick<TextOptions, 'secret'> {
   /** In characters. The default is far more than any key, token or certificate needs. */

@@ -3,9 +3,9 @@ import { readdirSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { ignoreErrors } from '../../shared/errors.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { Spool } from './spool.js';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { Spool } from './spool.ts';
 
 test('returns each part, also after one was discarded', async () => {
   const parts = [randomBytes(5), Buffer.alloc(0), randomBytes(1_200_000)];

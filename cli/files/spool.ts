@@ -3,7 +3,7 @@
 
 import { createCipheriv, createDecipheriv, createHash, randomBytes, randomUUID } from 'node:crypto';
 import { appendFileSync, closeSync, ftruncateSync, openSync, readSync, unlinkSync } from 'node:fs';
-import type { Chunks } from './streams.js';
+import type { Chunks } from './streams.ts';
 
 /** A range of a spool. */
 export interface Spooled {

@@ -15,7 +15,7 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { assertDistinctPaths, writeAtomically } from './write.js';
+import { assertDistinctPaths, writeAtomically } from './write.ts';
 
 function folder(): string {
   const path = mkdtempSync(join(tmpdir(), 'slipway-write-'));

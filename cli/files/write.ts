@@ -4,10 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { chownSync, constants, type Stats, statSync } from 'node:fs';
 import { type FileHandle, lstat, open, readlink, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
-import { errorCode, messageOf } from '../../shared/errors.js';
-import { copyMetadata } from '../../shared/files/metadata.js';
-import { withStagedFile } from '../../shared/files/replace-file.js';
-import { CommandError, UsageError } from '../command-error.js';
+import { errorCode, messageOf } from '../../shared/errors.ts';
+import { copyMetadata } from '../../shared/files/metadata.ts';
+import { withStagedFile } from '../../shared/files/replace-file.ts';
+import { CommandError, UsageError } from '../command-error.ts';
 
 export interface NewFile<Text = string> {
   readonly path: string;

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { splitWords } from '../../shared/process/shell-words.js';
-import { fullNameOf, leavesOf, loadCommand } from '../../test/support/command-definitions.js';
-import { slipway } from '../../test/support/fakes/fake-terminal.js';
-import { commandTable, nameOf } from '../command-table.js';
-import { examples } from './examples.js';
-import { commonHeading } from './format.js';
+import { splitWords } from '../../shared/process/shell-words.ts';
+import { fullNameOf, leavesOf, loadCommand } from '../../test/support/command-definitions.ts';
+import { slipway } from '../../test/support/fakes/fake-terminal.ts';
+import { commandTable, nameOf } from '../command-table.ts';
+import { examples } from './examples.ts';
+import { commonHeading } from './format.ts';
 
 const allExamples = Object.entries(examples).flatMap(([name, own]) =>
   own.map(([, commandLine]) => ({ name, commandLine })),

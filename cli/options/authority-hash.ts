@@ -1,12 +1,12 @@
 // Reads the hashes of the CA certificate that a provisioning token pins.
 
 import type { X509Certificate } from 'node:crypto';
-import { authorityToPin } from '../../shared/tls/authority-to-pin.js';
-import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.js';
-import { pinOf } from '../../shared/trust/ca-pin.js';
-import { UsageError } from '../command-error.js';
-import { readText } from '../files/read.js';
-import type { Terminal } from '../terminal.js';
+import { authorityToPin } from '../../shared/tls/authority-to-pin.ts';
+import { pemCertificates, tryParseCertificate } from '../../shared/tls/certificate-chain.ts';
+import { pinOf } from '../../shared/trust/ca-pin.ts';
+import { UsageError } from '../command-error.ts';
+import { readText } from '../files/read.ts';
+import type { Terminal } from '../terminal.ts';
 
 /**
  * @param issuedFile a certificate whose CA is selected if the file has several, as while the CA is being replaced

@@ -1,8 +1,8 @@
 // Parses command-line options whose values are enum names.
 
 import { InvalidArgumentError } from 'commander';
-import { suggestion } from '../../shared/config/nearest.js';
-import { enumNames } from '../presentation/text/enum-name.js';
+import { suggestion } from '../../shared/config/nearest.ts';
+import { enumNames } from '../presentation/text/enum-name.ts';
 
 /**
  * Returns a Commander parser for a comma-separated list of enum names. Names are case-insensitive, "-" matches "_",

@@ -1,7 +1,7 @@
 // Parses and formats event log positions (`LOG_ID:SEQUENCE`).
 
 import { InvalidArgumentError } from 'commander';
-import type { LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import type { LogPosition } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 
 /** The sequence is an int64 in the API. */
 const maxSequence = 2n ** 63n - 1n;

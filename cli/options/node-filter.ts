@@ -1,18 +1,18 @@
 // The flags that select nodes. Every command that takes filters uses them, and so does the dashboard.
 
 import { type Command, InvalidArgumentError } from 'commander';
-import { formatDuration } from '../../shared/config/durations.js';
-import { suggestion } from '../../shared/config/nearest.js';
-import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
+import { formatDuration } from '../../shared/config/durations.ts';
+import { suggestion } from '../../shared/config/nearest.ts';
+import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   type DataFilter,
   type NodeFilter,
   NodeState,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { recordReasons } from '../presentation/describe/reasons.js';
-import { enumName } from '../presentation/text/enum-name.js';
-import { enumListParser } from './enum-option.js';
-import { collectLabel, parseSpan } from './parsers.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { recordReasons } from '../presentation/describe/reasons.ts';
+import { enumName } from '../presentation/text/enum-name.ts';
+import { enumListParser } from './enum-option.ts';
+import { collectLabel, parseSpan } from './parsers.ts';
 
 export interface FilterOptions {
   readonly match?: string | undefined;

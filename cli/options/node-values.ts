@@ -1,14 +1,14 @@
 // The flags that describe a node to the profiles: its facts, labels, token extensions, TPM and verified claims.
 
 import type { Command } from 'commander';
-import { ProfileError, type ProfileInput, readJson } from '../../services/provisioner/offline/profiles.js';
-import { isMap } from '../../shared/config/freeze.js';
-import { type Identity, parseIdentity } from '../../shared/model/identity.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { UsageError } from '../command-error.js';
-import { readText } from '../files/read.js';
-import type { Terminal } from '../terminal.js';
-import { collectLabel } from './parsers.js';
+import { ProfileError, type ProfileInput, readJson } from '../../services/provisioner/offline/profiles.ts';
+import { isMap } from '../../shared/config/freeze.ts';
+import { type Identity, parseIdentity } from '../../shared/model/identity.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { UsageError } from '../command-error.ts';
+import { readText } from '../files/read.ts';
+import type { Terminal } from '../terminal.ts';
+import { collectLabel } from './parsers.ts';
 
 /** In characters, as for the default `max_inventory`. */
 const maxJsonLength = 4 * 2 ** 20;

@@ -1,8 +1,8 @@
 // Commander parsers for labels, numbers and durations.
 
 import { InvalidArgumentError } from 'commander';
-import { DurationError, durationMs } from '../../shared/config/durations.js';
-import { secretNamePattern, secretNameRule } from '../../shared/model/secret-name.js';
+import { DurationError, durationMs } from '../../shared/config/durations.ts';
+import { secretNamePattern, secretNameRule } from '../../shared/model/secret-name.ts';
 
 /** Parses NAME=VALUE. Repeated options accumulate. */
 export function collectLabel(

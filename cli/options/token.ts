@@ -1,15 +1,15 @@
 // Parses and validates the options of the commands that create or name a provisioning token.
 
 import { InvalidArgumentError } from 'commander';
-import { DurationError, durationMs } from '../../shared/config/durations.js';
-import { ignoreErrors, messageOf } from '../../shared/errors.js';
-import { namePatternProblem } from '../../shared/model/name-pattern.js';
-import { ephemeralLimits, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.js';
-import { TrustError } from '../../shared/trust/trust-error.js';
-import { UsageError } from '../command-error.js';
-import { readText } from '../files/read.js';
-import type { Terminal } from '../terminal.js';
+import { DurationError, durationMs } from '../../shared/config/durations.ts';
+import { ignoreErrors, messageOf } from '../../shared/errors.ts';
+import { namePatternProblem } from '../../shared/model/name-pattern.ts';
+import { ephemeralLimits, readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
+import { parseSigningKey, type SigningKey } from '../../shared/trust/signing-key.ts';
+import { TrustError } from '../../shared/trust/trust-error.ts';
+import { UsageError } from '../command-error.ts';
+import { readText } from '../files/read.ts';
+import type { Terminal } from '../terminal.ts';
 
 /** Whole seconds, or undefined for a token that never expires. */
 export type Validity = { readonly seconds: number | undefined };

@@ -1,6 +1,6 @@
 // Provides the state and the short form of a provisioning token.
 
-import type { TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.js';
+import type { TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
 
 /** The length of a fingerprint in a list, which `slipway token revoke` accepts. */
 export const abbreviationLength = 12;

@@ -1,7 +1,7 @@
 // Parses `--batch`, which is a number of nodes or a percentage of the selection.
 
 import { InvalidArgumentError } from 'commander';
-import { type BatchSize, maxBatchSize } from '../../shared/model/rollout-limits.js';
+import { type BatchSize, maxBatchSize } from '../../shared/model/rollout-limits.ts';
 
 export function parseBatchSize(text: string): BatchSize {
   const number = Number.parseFloat(text);

@@ -7,17 +7,17 @@ import {
   Rollout,
   RolloutState,
   RolloutServiceService as rollouts,
-} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { fromDuration } from '../../shared/grpc/time.js';
-import { CommandError, exitCodes, SilentExitError } from '../command-error.js';
-import { type Connection, withProvisioner } from '../connection/connect.js';
-import type { ConnectionOptions } from '../connection/options.js';
-import { operationOf, stateOf } from '../presentation/describe/rollouts.js';
-import { jsonDocument } from '../presentation/json/print.js';
-import { type View, viewOf } from '../presentation/text/view.js';
-import type { Terminal } from '../terminal.js';
-import { commandFrom, RolloutReport, undoCommand } from './report.js';
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { fromDuration } from '../../shared/grpc/time.ts';
+import { CommandError, exitCodes, SilentExitError } from '../command-error.ts';
+import { type Connection, withProvisioner } from '../connection/connect.ts';
+import type { ConnectionOptions } from '../connection/options.ts';
+import { operationOf, stateOf } from '../presentation/describe/rollouts.ts';
+import { jsonDocument } from '../presentation/json/print.ts';
+import { type View, viewOf } from '../presentation/text/view.ts';
+import type { Terminal } from '../terminal.ts';
+import { commandFrom, RolloutReport, undoCommand } from './report.ts';
 
 export type Call = Connection<unknown>['call'];
 

@@ -3,19 +3,19 @@ import {
   type ListNodeRecordsRequest,
   ListNodeRecordsResponse,
   NodeState,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   type PlanNodesRequest,
   PlanNodesResponse,
   PlanResult,
-} from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { GetStatusResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type UploadRolloutRequest,
   UploadRolloutResponse,
-} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { answering, startFakeServices } from '../../test/support/fakes/fake-provisioner.js';
-import { slipway } from '../../test/support/fakes/fake-terminal.js';
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { answering, startFakeServices } from '../../test/support/fakes/fake-provisioner.ts';
+import { slipway } from '../../test/support/fakes/fake-terminal.ts';
 
 const total = 201_000;
 

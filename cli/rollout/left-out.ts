@@ -1,8 +1,8 @@
 // Counts and describes the nodes that an update leaves out.
 
-import { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { count } from '../../shared/text.js';
+import { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { count } from '../../shared/text.ts';
 
 type Reason = keyof LeftOutCounts;
 

@@ -1,7 +1,7 @@
 // The form in which a command keeps each node of its selection. The decoded records of a large site would fill the heap.
 
-import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeHealth } from '../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeRecord } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 
 export interface MatchedNode extends Pick<NodeRecord, 'identity' | 'state' | 'health' | 'profile'> {
   /** The cause of the most urgent finding, other than those in `routineCodes`. */

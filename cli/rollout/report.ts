@@ -7,22 +7,22 @@ import {
   type RolloutNode,
   RolloutOperation,
   RolloutResult,
-} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortChange } from '../../shared/model/change-id.js';
-import { shortRevision } from '../../shared/model/profiles-revision.js';
-import { joinWords } from '../../shared/process/shell-words.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../../shared/text.js';
-import { type ConnectionOptions, connectionWords } from '../connection/options.js';
-import { failedProfile } from '../presentation/describe/attention.js';
-import { undoCaution } from '../presentation/describe/changes.js';
-import { resultOf, totalsOf } from '../presentation/describe/rollouts.js';
-import { enumName } from '../presentation/text/enum-name.js';
-import { printableLines } from '../presentation/text/multiline.js';
-import { colourise } from '../presentation/text/style.js';
-import { formatClock } from '../presentation/text/time.js';
-import type { View } from '../presentation/text/view.js';
-import { wrap } from '../presentation/text/wrap.js';
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { shortChange } from '../../shared/model/change-id.ts';
+import { shortRevision } from '../../shared/model/profiles-revision.ts';
+import { joinWords } from '../../shared/process/shell-words.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { count } from '../../shared/text.ts';
+import { type ConnectionOptions, connectionWords } from '../connection/options.ts';
+import { failedProfile } from '../presentation/describe/attention.ts';
+import { undoCaution } from '../presentation/describe/changes.ts';
+import { resultOf, totalsOf } from '../presentation/describe/rollouts.ts';
+import { enumName } from '../presentation/text/enum-name.ts';
+import { printableLines } from '../presentation/text/multiline.ts';
+import { colourise } from '../presentation/text/style.ts';
+import { formatClock } from '../presentation/text/time.ts';
+import type { View } from '../presentation/text/view.ts';
+import { wrap } from '../presentation/text/wrap.ts';
 
 const barWidth = 24;
 const clearLine = '\r\u001b[K';

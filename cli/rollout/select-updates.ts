@@ -1,19 +1,19 @@
 // Finds the nodes that the provisioner's plan selects for `slipway update`, and reports the others.
 
-import type { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/changes.js';
-import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../command-error.js';
-import type { Connection } from '../connection/connect.js';
-import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../connection/plan.js';
-import { filterOf } from '../options/node-filter.js';
-import { withNodeProgress } from '../presentation/text/progress.js';
-import type { Terminal } from '../terminal.js';
-import { countLeftOut, leftOutText } from './left-out.js';
-import { asOutdated, type MatchedNode } from './matched-node.js';
-import { warnAboutServices } from './service-findings.js';
-import { warnAboutFailuresElsewhere, warnAboutNodes, warnAboutRestore } from './update-warnings.js';
+import type { LeftOutCounts } from '../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { type NodeFilter, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { type NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes } from '../command-error.ts';
+import type { Connection } from '../connection/connect.ts';
+import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../connection/plan.ts';
+import { filterOf } from '../options/node-filter.ts';
+import { withNodeProgress } from '../presentation/text/progress.ts';
+import type { Terminal } from '../terminal.ts';
+import { countLeftOut, leftOutText } from './left-out.ts';
+import { asOutdated, type MatchedNode } from './matched-node.ts';
+import { warnAboutServices } from './service-findings.ts';
+import { warnAboutFailuresElsewhere, warnAboutNodes, warnAboutRestore } from './update-warnings.ts';
 
 export interface UpdateSelection {
   readonly selected: readonly MatchedNode[];

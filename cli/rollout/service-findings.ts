@@ -1,12 +1,12 @@
 // Keeps `apply` and `update` from reporting success for a node whose service needs attention.
 
-import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
-import { examples } from '../presentation/describe/attention.js';
-import { type Terminal, warnOnce } from '../terminal.js';
-import type { RolloutFlags } from './start.js';
-import { warnAbout } from './update-warnings.js';
+import type { NodePlan } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError } from '../command-error.ts';
+import { examples } from '../presentation/describe/attention.ts';
+import { type Terminal, warnOnce } from '../terminal.ts';
+import type { RolloutFlags } from './start.ts';
+import { warnAbout } from './update-warnings.ts';
 
 const codes = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
 

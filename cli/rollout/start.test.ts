@@ -1,11 +1,11 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { ListNodeRecordsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { ListNodeRecordsResponse, NodeState } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   type PlanNodesRequest,
   PlanNodesResponse,
   PlanResult,
-} from '../../shared/gen/slipway/provisioner/v1/plan.js';
+} from '../../shared/gen/slipway/provisioner/v1/plan.ts';
 import {
   GetRolloutResponse,
   RolloutOperation,
@@ -13,15 +13,15 @@ import {
   RolloutState,
   type StartRolloutRequest,
   StartRolloutResponse,
-} from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../shared/grpc/errors.js';
+} from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
 import {
   answering,
   type FakeServices,
   startFakeServices,
-} from '../../test/support/fakes/fake-provisioner.js';
-import { slipway } from '../../test/support/fakes/fake-terminal.js';
-import { commandFrom } from './report.js';
+} from '../../test/support/fakes/fake-provisioner.ts';
+import { slipway } from '../../test/support/fakes/fake-terminal.ts';
+import { commandFrom } from './report.ts';
 
 /** Serves the nodes n0, n1 and so on with these plans, and a rollout that has skipped n0. */
 async function setUp(plans: readonly PlanResult[], skipReason = 'UNCHANGED', over: FakeServices = {}) {

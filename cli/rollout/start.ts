@@ -2,43 +2,43 @@
 // confirmation.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../client/compat/rollout-size.js';
-import { pageSize } from '../../client/pages.js';
-import { startRollout } from '../../client/start-rollout.js';
-import { durationMs } from '../../shared/config/durations.js';
-import { FleetServiceService, type NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { toDuration } from '../../shared/grpc/time.js';
-import { parseIdentity } from '../../shared/model/identity.js';
-import { type BatchSize, maxBatchSize, nodesAtOnce } from '../../shared/model/rollout-limits.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { count } from '../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../command-error.js';
-import { confirm, describeQuestion } from '../confirm.js';
-import type { Connection } from '../connection/connect.js';
-import { checkFilter, suggestName } from '../connection/names.js';
-import { warnAboutObstacle } from '../connection/obstacle.js';
-import type { ConnectionOptions } from '../connection/options.js';
-import { planApiOf } from '../connection/plan.js';
-import { recordPages } from '../connection/records.js';
-import { fetchSiteLabel } from '../connection/site-label.js';
+import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../client/compat/rollout-size.ts';
+import { pageSize } from '../../client/pages.ts';
+import { startRollout } from '../../client/start-rollout.ts';
+import { durationMs } from '../../shared/config/durations.ts';
+import { FleetServiceService, type NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { Rollout, RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { toDuration } from '../../shared/grpc/time.ts';
+import { parseIdentity } from '../../shared/model/identity.ts';
+import { type BatchSize, maxBatchSize, nodesAtOnce } from '../../shared/model/rollout-limits.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { count } from '../../shared/text.ts';
+import { CommandError, exitCodes, UsageError } from '../command-error.ts';
+import { confirm, describeQuestion } from '../confirm.ts';
+import type { Connection } from '../connection/connect.ts';
+import { checkFilter, suggestName } from '../connection/names.ts';
+import { warnAboutObstacle } from '../connection/obstacle.ts';
+import type { ConnectionOptions } from '../connection/options.ts';
+import { planApiOf } from '../connection/plan.ts';
+import { recordPages } from '../connection/records.ts';
+import { fetchSiteLabel } from '../connection/site-label.ts';
 import {
   addFilterOptions,
   type FilterOptions,
   filterNames,
   filterOf,
   hasFilter,
-} from '../options/node-filter.js';
-import { parseTimeout, wholeNumberParser } from '../options/parsers.js';
-import { type OperationName, operations } from '../presentation/describe/rollouts.js';
-import { briefColumns, RecordTable } from '../presentation/fleet/lines.js';
-import { reprovisionNote } from '../presentation/hosts/control.js';
-import { jsonDocument } from '../presentation/json/print.js';
-import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.js';
-import type { View } from '../presentation/text/view.js';
-import type { Terminal } from '../terminal.js';
-import { parseBatchSize } from './batch-size.js';
+} from '../options/node-filter.ts';
+import { parseTimeout, wholeNumberParser } from '../options/parsers.ts';
+import { type OperationName, operations } from '../presentation/describe/rollouts.ts';
+import { briefColumns, RecordTable } from '../presentation/fleet/lines.ts';
+import { reprovisionNote } from '../presentation/hosts/control.ts';
+import { jsonDocument } from '../presentation/json/print.ts';
+import { type ProgressTerminal, withNodeProgress } from '../presentation/text/progress.ts';
+import type { View } from '../presentation/text/view.ts';
+import type { Terminal } from '../terminal.ts';
+import { parseBatchSize } from './batch-size.ts';
 import {
   allowAbsentHelp,
   type Call,
@@ -50,12 +50,12 @@ import {
   type RolloutDocument,
   textOutput,
   withRollouts,
-} from './follow.js';
-import { noUpdateText } from './left-out.js';
-import { type MatchedNode, matchedNode, recordOf } from './matched-node.js';
-import { selectUpdates, type UpdateSelection } from './select-updates.js';
-import { checkLeftOutNodes, failingLeftOut } from './service-findings.js';
-import { warnAboutFilteredChanges } from './update-warnings.js';
+} from './follow.ts';
+import { noUpdateText } from './left-out.ts';
+import { type MatchedNode, matchedNode, recordOf } from './matched-node.ts';
+import { selectUpdates, type UpdateSelection } from './select-updates.ts';
+import { checkLeftOutNodes, failingLeftOut } from './service-findings.ts';
+import { warnAboutFilteredChanges } from './update-warnings.ts';
 
 export type Provisioner = Connection<ProvisionerServiceService>;
 

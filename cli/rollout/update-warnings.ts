@@ -1,17 +1,17 @@
 // Warns about the risks that a plan shows, so that the operator can decline the update.
 
-import { kindOfPart } from '../../services/provisioner/offline/codes.js';
-import { ChangeServiceService } from '../../shared/gen/slipway/provisioner/v1/changes.js';
-import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import { shortChange } from '../../shared/model/change-id.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { CommandError } from '../command-error.js';
-import type { Connection } from '../connection/connect.js';
-import { extra, extraTimeoutMs } from '../connection/extra.js';
-import { examples } from '../presentation/describe/attention.js';
-import { blockedPortWarnings, movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.js';
-import { type Terminal, warnOnce } from '../terminal.js';
-import type { MatchedNode } from './matched-node.js';
+import { kindOfPart } from '../../services/provisioner/offline/codes.ts';
+import { ChangeServiceService } from '../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { NodePlan, PlanResult } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { shortChange } from '../../shared/model/change-id.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { CommandError } from '../command-error.ts';
+import type { Connection } from '../connection/connect.ts';
+import { extra, extraTimeoutMs } from '../connection/extra.ts';
+import { examples } from '../presentation/describe/attention.ts';
+import { blockedPortWarnings, movesToHelperWithoutDryRun, sectionOf } from '../presentation/plan/groups.ts';
+import { type Terminal, warnOnce } from '../terminal.ts';
+import type { MatchedNode } from './matched-node.ts';
 
 type WarnedNode = Pick<MatchedNode, 'identity' | 'hasLocalEdits' | 'isCloned'>;
 

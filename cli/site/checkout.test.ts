@@ -1,11 +1,11 @@
 import { copyFileSync, linkSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loadBundle } from '../../services/provisioner/offline/profiles.js';
-import { slipway } from '../../test/support/fakes/fake-terminal.js';
-import { oneProfile, replyFor, writeProfiles } from '../../test/support/profiles.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { readCheckout } from './checkout.js';
+import { loadBundle } from '../../services/provisioner/offline/profiles.ts';
+import { slipway } from '../../test/support/fakes/fake-terminal.ts';
+import { oneProfile, replyFor, writeProfiles } from '../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { readCheckout } from './checkout.ts';
 
 const sending = (source: string) => oneProfile(`files: [{ path: out, source: "${source}" }]`);
 

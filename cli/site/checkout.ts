@@ -12,15 +12,15 @@ import {
   type ProfileSet,
   PublishableFiles,
   readBounded,
-} from '../../services/provisioner/offline/profiles.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { UsageError } from '../command-error.js';
-import { parseAccessFile } from '../connection/access-file.js';
-import { sitePaths } from './file-table.js';
-import { enclosingSite, hostPathOf, isSite, siteFile } from './layout.js';
-import { PrivateFiles } from './private-files.js';
+} from '../../services/provisioner/offline/profiles.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { UsageError } from '../command-error.ts';
+import { parseAccessFile } from '../connection/access-file.ts';
+import { sitePaths } from './file-table.ts';
+import { enclosingSite, hostPathOf, isSite, siteFile } from './layout.ts';
+import { PrivateFiles } from './private-files.ts';
 
 export interface Checkout {
   /** The real path of the directory of the profiles file. */

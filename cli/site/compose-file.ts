@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
-import { messageOf } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { CommandError } from '../command-error.js';
-import { sitePaths } from './file-table.js';
-import { ports } from './network.js';
+import { messageOf } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { CommandError } from '../command-error.ts';
+import { sitePaths } from './file-table.ts';
+import { ports } from './network.ts';
 
 /** The host's `address:port` for each listener. */
 export type PublishedPorts = Readonly<Record<'reports' | 'discovery' | 'provisioner', string>>;

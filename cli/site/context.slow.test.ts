@@ -1,7 +1,7 @@
 import { readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { siteToBackUp } from '../../test/support/backup-suite.js';
+import { siteToBackUp } from '../../test/support/backup-suite.ts';
 
 test("limits only a copy's context, also after the copy is written again", async () => {
   const { root, site, file, ok } = await siteToBackUp(undefined, ['--name', 'prod']);

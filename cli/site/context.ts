@@ -7,17 +7,17 @@ import {
   Contexts,
   type Environment,
   isContextName,
-} from '../../client/contexts.js';
-import { SettingsError } from '../../client/settings-error.js';
-import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
-import { CommandError } from '../command-error.js';
-import { saveContext } from '../connection/context-store.js';
-import { readPublishedPorts } from './compose-file.js';
-import { sitePaths } from './file-table.js';
-import { isOnKubernetes, layoutOf, siteFile } from './layout.js';
-import { ports, type SiteNetwork, siteNetwork } from './network.js';
-import { readSettings } from './settings.js';
+} from '../../client/contexts.ts';
+import { SettingsError } from '../../client/settings-error.ts';
+import { formatHostPort, parseHostPort } from '../../shared/net/addresses.ts';
+import { tryNormaliseAddress } from '../../shared/net/typed-address.ts';
+import { CommandError } from '../command-error.ts';
+import { saveContext } from '../connection/context-store.ts';
+import { readPublishedPorts } from './compose-file.ts';
+import { sitePaths } from './file-table.ts';
+import { isOnKubernetes, layoutOf, siteFile } from './layout.ts';
+import { ports, type SiteNetwork, siteNetwork } from './network.ts';
+import { readSettings } from './settings.ts';
 
 export type SiteContext = Required<Omit<Context, 'insecure'>>;
 

@@ -1,10 +1,10 @@
 // Lists the files that Slipway creates in a site. Mounts, owners, .gitignore, backups and restores follow this table.
 
-import { approvalFileNames, parseApprovals } from '../../services/provisioner/offline/ca-approvals.js';
-import { runMarkerFile } from '../../services/provisioner/offline/run-marker.js';
-import { parseCertificates } from '../../shared/tls/certificate-chain.js';
-import { parseStatements } from '../../shared/trust/ca-statement.js';
-import { decodeToken } from '../../shared/trust/compact-token.js';
+import { approvalFileNames, parseApprovals } from '../../services/provisioner/offline/ca-approvals.ts';
+import { runMarkerFile } from '../../services/provisioner/offline/run-marker.ts';
+import { parseCertificates } from '../../shared/tls/certificate-chain.ts';
+import { parseStatements } from '../../shared/trust/ca-statement.ts';
+import { decodeToken } from '../../shared/trust/compact-token.ts';
 
 export const services = ['discovery', 'provisioner'] as const;
 export type Service = (typeof services)[number];

@@ -1,7 +1,7 @@
 import { rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { siteToBackUp } from '../../test/support/backup-suite.js';
+import { siteToBackUp } from '../../test/support/backup-suite.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -3,15 +3,15 @@
 import { realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { Option } from 'commander';
-import { Contexts, type Environment } from '../../client/contexts.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { expandHome } from '../../shared/files/home.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { UsageError } from '../command-error.js';
-import type { Terminal } from '../terminal.js';
-import { sitePaths } from './file-table.js';
-import { isSite, layoutOf, siteFile, systemDirectory } from './layout.js';
+import { Contexts, type Environment } from '../../client/contexts.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { expandHome } from '../../shared/files/home.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { UsageError } from '../command-error.ts';
+import type { Terminal } from '../terminal.ts';
+import { sitePaths } from './file-table.ts';
+import { isSite, layoutOf, siteFile, systemDirectory } from './layout.ts';
 
 export interface SiteChoice {
   readonly site?: string;

@@ -2,17 +2,17 @@
 
 import { existsSync, lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { pendingRestoreFolder } from '../../services/provisioner/config.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { matchesGlob } from '../../shared/model/name-pattern.js';
-import { hasPrivateKey } from '../../shared/trust/pem.js';
-import { copyOwner, writeAtomically } from '../files/write.js';
-import { services, siteDirectories, siteFiles, sitePaths } from './file-table.js';
-import { layoutOf, siteFile, stagingPrefix } from './layout.js';
-import { hasInlineSecret, readSettings } from './settings.js';
-import { usedFiles } from './used-files.js';
+import { pendingRestoreFolder } from '../../services/provisioner/config.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { matchesGlob } from '../../shared/model/name-pattern.ts';
+import { hasPrivateKey } from '../../shared/trust/pem.ts';
+import { copyOwner, writeAtomically } from '../files/write.ts';
+import { services, siteDirectories, siteFiles, sitePaths } from './file-table.ts';
+import { layoutOf, siteFile, stagingPrefix } from './layout.ts';
+import { hasInlineSecret, readSettings } from './settings.ts';
+import { usedFiles } from './used-files.ts';
 
 const header = `# Keeps the site's keys, tokens, secrets and store out of git. "slipway backup" saves them.
 # Add a line for each secret, user data file or backup that has another name.

@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import { InvalidArgumentError } from 'commander';
-import { unmapIp } from '../../shared/net/addresses.js';
+import { unmapIp } from '../../shared/net/addresses.ts';
 
 export interface Host {
   readonly kind: 'DNS' | 'IP';

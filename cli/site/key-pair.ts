@@ -1,8 +1,8 @@
 // Generates ed25519 keys in Choria's format: the seed and the public key as 64 hex digits each.
 
 import { generateKeyPairSync } from 'node:crypto';
-import { rawPublicKey, rawSeed } from '../../shared/trust/raw-keys.js';
-import { Secret } from '../../shared/trust/secret.js';
+import { rawPublicKey, rawSeed } from '../../shared/trust/raw-keys.ts';
+import { Secret } from '../../shared/trust/secret.ts';
 
 export interface KeyPair {
   /** 64 hex digits. */

@@ -3,8 +3,8 @@
 
 import { existsSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { siteDirectories, siteFiles, sitePaths } from './file-table.js';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { siteDirectories, siteFiles, sitePaths } from './file-table.ts';
 
 export type SiteLayout = 'flat' | 'compose';
 

@@ -1,8 +1,8 @@
 // Derives the network addresses of a site created by `slipway init`.
 
 import { isIPv6 } from 'node:net';
-import { formatHostPort, parseIp } from '../../shared/net/addresses.js';
-import type { Host } from './hosts.js';
+import { formatHostPort, parseIp } from '../../shared/net/addresses.ts';
+import type { Host } from './hosts.ts';
 
 /** The default ports of the services. */
 export const ports = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;

@@ -4,28 +4,28 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
-import { readConfigFile } from '../../shared/config/config-file.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { parseCertificates } from '../../shared/tls/certificate-chain.js';
-import { readCertificate } from '../../shared/tls/certificate-facts.js';
-import { isCertificateFile, issuedDirectory } from '../../shared/tls/issued-directory.js';
+import { readConfigFile } from '../../shared/config/config-file.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { parseCertificates } from '../../shared/tls/certificate-chain.ts';
+import { readCertificate } from '../../shared/tls/certificate-facts.ts';
+import { isCertificateFile, issuedDirectory } from '../../shared/tls/issued-directory.ts';
 import {
   compileRoles,
   defaultRolePatterns,
   type PersonRole,
   personRoleOf,
   type RolesOf,
-} from '../../shared/tls/roles.js';
-import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { UsageError } from '../command-error.js';
-import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.js';
-import type { Terminal } from '../terminal.js';
-import { pathsOf } from './certs/inspect.js';
-import { siteDirectories, sitePaths } from './file-table.js';
-import { findSite, type SiteChoice } from './find.js';
-import { layoutOf, siteFile } from './layout.js';
+} from '../../shared/tls/roles.ts';
+import { keySha256 } from '../../shared/trust/ca-pin.ts';
+import { UsageError } from '../command-error.ts';
+import { type ConnectionOptions, type Peer, resolveTarget } from '../connection/options.ts';
+import type { Terminal } from '../terminal.ts';
+import { pathsOf } from './certs/inspect.ts';
+import { siteDirectories, sitePaths } from './file-table.ts';
+import { findSite, type SiteChoice } from './find.ts';
+import { layoutOf, siteFile } from './layout.ts';
 
 export interface Holder {
   readonly name: string;

@@ -1,13 +1,13 @@
 // Chooses the connection to the provisioner of a site's directory.
 
 import { existsSync } from 'node:fs';
-import { Contexts, type Environment } from '../../client/contexts.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import type { ConnectionOptions } from '../connection/options.js';
-import type { Terminal } from '../terminal.js';
-import { contextOf, restoreOfSite } from './context.js';
-import { isOnKubernetes } from './layout.js';
-import { readSettings } from './settings.js';
+import { Contexts, type Environment } from '../../client/contexts.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import type { ConnectionOptions } from '../connection/options.ts';
+import type { Terminal } from '../terminal.ts';
+import { contextOf, restoreOfSite } from './context.ts';
+import { isOnKubernetes } from './layout.ts';
+import { readSettings } from './settings.ts';
 
 /** Ignores the contexts of other directories, and trusts the site's own CA, so that the answer cannot come from another site. */
 export function connectionTo(site: string, given: ConnectionOptions, { env }: Terminal): ConnectionOptions {

@@ -1,11 +1,11 @@
 // Recognises the files of a site that must never be published with its profiles.
 
 import { readFileSync, realpathSync, statSync } from 'node:fs';
-import { ignoreErrors } from '../../shared/errors.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { services, siteDirectories, siteFiles } from './file-table.js';
-import { hostPathOf, siteFile } from './layout.js';
-import { readSettingPaths } from './settings.js';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { services, siteDirectories, siteFiles } from './file-table.ts';
+import { hostPathOf, siteFile } from './layout.ts';
+import { readSettingPaths } from './settings.ts';
 
 export class PrivateFiles {
   readonly #paths: readonly string[];

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { oneProfile, writeProfiles } from '../../test/support/profiles.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { findProfileFiles } from './profile-files.js';
+import { oneProfile, writeProfiles } from '../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { findProfileFiles } from './profile-files.ts';
 
 test.each([
   ['without parsing its later rows', `a,b\nc,${'x'.repeat(300_000)}\nd,too,many\n`],

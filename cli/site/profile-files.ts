@@ -8,8 +8,8 @@ import {
   loadProfiles,
   ProfileFiles,
   readBounded,
-} from '../../services/provisioner/offline/profiles.js';
-import { ignoreErrors } from '../../shared/errors.js';
+} from '../../services/provisioner/offline/profiles.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
 
 export interface FoundProfileFiles {
   /** The files and the listed directories as the provisioner sees them, without the profiles file itself. */

@@ -3,10 +3,10 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.js';
-import type { UnreadableFile } from './access/check.js';
-import { sitePaths } from './file-table.js';
-import { enclosingSite, hostPathOf, siteFile } from './layout.js';
+import { ProfileFiles, readBounded } from '../../services/provisioner/offline/profiles.ts';
+import type { UnreadableFile } from './access/check.ts';
+import { sitePaths } from './file-table.ts';
+import { enclosingSite, hostPathOf, siteFile } from './layout.ts';
 
 /** Returns profiles.yaml if the working directory has it, or else the profiles file of the site around that directory. */
 export async function defaultProfilesFile(): Promise<string> {
@@ -28,7 +28,7 @@ export async function findUnreadableProfileFiles(file: string): Promise<Unreadab
   const path = resolve(file);
   const site = enclosingSite(dirname(path)) ?? enclosingSite(process.cwd());
   if (site === undefined || path !== (await profilesOf(site))) return [];
-  const { findUnreadable } = await import('./access/check.js');
+  const { findUnreadable } = await import('./access/check.ts');
   return (await findUnreadable(site, 'provisioner')).filter(({ setting }) => setting === 'profiles');
 }
 
@@ -36,12 +36,12 @@ export async function findUnreadableProfileFiles(file: string): Promise<Unreadab
 export async function isInPublishingSite(file: string): Promise<boolean> {
   const site = enclosingSite(dirname(resolve(file)));
   if (site === undefined) return false;
-  const { isPublishing } = await import('./settings.js');
+  const { isPublishing } = await import('./settings.ts');
   return isPublishing(site);
 }
 
 async function profilesOf(site: string): Promise<string | undefined> {
-  const { readSettings } = await import('./settings.js');
+  const { readSettings } = await import('./settings.ts');
   const path = readSettings(site, 'provisioner').get('profiles');
   return path === undefined ? undefined : hostPathOf(site, path);
 }

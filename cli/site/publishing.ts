@@ -2,13 +2,13 @@
 
 import { lstatSync, mkdirSync } from 'node:fs';
 import { dirname, relative, resolve } from 'node:path';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { CommandError } from '../command-error.js';
-import { copyOwner } from '../files/write.js';
-import { sitePaths } from './file-table.js';
-import { type SiteLayout, siteFile } from './layout.js';
-import { isPublishing } from './settings.js';
-import { findSecretsDirectory, holdsSiteFiles } from './used-files.js';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { CommandError } from '../command-error.ts';
+import { copyOwner } from '../files/write.ts';
+import { sitePaths } from './file-table.ts';
+import { type SiteLayout, siteFile } from './layout.ts';
+import { isPublishing } from './settings.ts';
+import { findSecretsDirectory, holdsSiteFiles } from './used-files.ts';
 
 /** The secrets_dir of a new site, beside the provisioner's settings. */
 const defaultSecretsDir = 'secrets';

@@ -1,6 +1,6 @@
 // The provisioner's recommended settings, which `init --production` writes and `config check` looks for.
 
-import { type SettingValues, valueAt } from './settings-editor.js';
+import { type SettingValues, valueAt } from './settings-editor.ts';
 
 export interface RecommendedSetting {
   /** The dotted name. */

@@ -2,15 +2,15 @@
 
 import { existsSync } from 'node:fs';
 import { appendFile, readFile, writeFile } from 'node:fs/promises';
-import { messageOf } from '../../shared/errors.js';
-import { decodeText } from '../../shared/files/text-file.js';
+import { messageOf } from '../../shared/errors.ts';
+import { decodeText } from '../../shared/files/text-file.ts';
 import {
   maxRevocationListBytes,
   type RevocationList,
   RevocationListError,
   readRevocationList,
-} from '../../shared/trust/revoked-tokens.js';
-import { CommandError, UsageError } from '../command-error.js';
+} from '../../shared/trust/revoked-tokens.ts';
+import { CommandError, UsageError } from '../command-error.ts';
 
 /** @throws UsageError if the list is unreadable or invalid */
 export async function readList(path: string): Promise<RevocationList> {

@@ -1,23 +1,23 @@
 // Looks up revoked keys and tokens for the commands, in a site's `revoked_tokens` files and in the provisioner's store.
 
 import { Option } from 'commander';
-import { addressVariable } from '../../client/settings.js';
-import { ignoreErrors, messageOf } from '../../shared/errors.js';
-import type { RevokedOperator } from '../../shared/gen/slipway/provisioner/v1/operators.js';
-import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.js';
-import { withFirstConnection } from '../connection/first-connection.js';
-import { type ConnectionOptions, resolveTarget } from '../connection/options.js';
-import type { Terminal } from '../terminal.js';
-import { readSiteToken } from './certs/renew-token.js';
-import { type RevocationLookup, type Revocations, UncheckedError } from './certs/revocation-lookup.js';
-import { contextOf } from './context.js';
-import { sitePaths } from './file-table.js';
-import { siteFile } from './layout.js';
-import { certificatesIn, openSite } from './operators.js';
-import { readStoreDirectly, unopenedStores } from './stored-revocations.js';
+import { addressVariable } from '../../client/settings.ts';
+import { ignoreErrors, messageOf } from '../../shared/errors.ts';
+import type { RevokedOperator } from '../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { keySha256 } from '../../shared/trust/ca-pin.ts';
+import { isRevoked, readEntries, type TokenNames } from '../../shared/trust/revoked-tokens.ts';
+import { withFirstConnection } from '../connection/first-connection.ts';
+import { type ConnectionOptions, resolveTarget } from '../connection/options.ts';
+import type { Terminal } from '../terminal.ts';
+import { readSiteToken } from './certs/renew-token.ts';
+import { type RevocationLookup, type Revocations, UncheckedError } from './certs/revocation-lookup.ts';
+import { contextOf } from './context.ts';
+import { sitePaths } from './file-table.ts';
+import { siteFile } from './layout.ts';
+import { certificatesIn, openSite } from './operators.ts';
+import { readStoreDirectly, unopenedStores } from './stored-revocations.ts';
 
 type Output = Pick<Terminal, 'env' | 'err'>;
 

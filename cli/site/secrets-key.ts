@@ -1,12 +1,12 @@
 // Finds the key of a site's stored secrets, which is the content of its `digest_key_file`.
 
 import { join, relative } from 'node:path';
-import { readDigestKey } from '../../services/provisioner/offline/secrets-key.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import type { Secret } from '../../shared/trust/secret.js';
-import { layoutOf, systemDirectory } from './layout.js';
-import { readSettingPaths } from './settings.js';
+import { readDigestKey } from '../../services/provisioner/offline/secrets-key.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import type { Secret } from '../../shared/trust/secret.ts';
+import { layoutOf, systemDirectory } from './layout.ts';
+import { readSettingPaths } from './settings.ts';
 
 export interface KeyFile {
   /** The absolute path on this host. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseConfig } from '../../shared/config/config-file.js';
-import { SettingsEditor } from './settings-editor.js';
+import { parseConfig } from '../../shared/config/config-file.ts';
+import { SettingsEditor } from './settings-editor.ts';
 
 const settingsOf = (editor: SettingsEditor) => parseConfig(String(editor), '/site/provisioner.yaml').settings;
 

@@ -3,15 +3,15 @@
 import { dirname, isAbsolute, join, relative } from 'node:path';
 import { type Document, isScalar, parseDocument } from 'yaml';
 import * as z from 'zod';
-import { discoverySchema } from '../../services/discovery/config.js';
-import { provisionerSchema } from '../../services/provisioner/config.js';
-import { path } from '../../shared/config/fields.js';
-import { resolvePaths } from '../../shared/config/paths.js';
-import { quoteWord, splitWords } from '../../shared/process/shell-words.js';
-import { CommandError } from '../command-error.js';
-import { sitePaths } from './file-table.js';
-import { placeOf, type SiteLayout } from './layout.js';
-import { ports } from './network.js';
+import { discoverySchema } from '../../services/discovery/config.ts';
+import { provisionerSchema } from '../../services/provisioner/config.ts';
+import { path } from '../../shared/config/fields.ts';
+import { resolvePaths } from '../../shared/config/paths.ts';
+import { quoteWord, splitWords } from '../../shared/process/shell-words.ts';
+import { CommandError } from '../command-error.ts';
+import { sitePaths } from './file-table.ts';
+import { placeOf, type SiteLayout } from './layout.ts';
+import { ports } from './network.ts';
 
 const schemas = {
   discovery: discoverySchema,

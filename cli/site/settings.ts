@@ -1,17 +1,17 @@
 // Reads the settings of a site that may be damaged or incomplete.
 
 import { dirname, join, resolve } from 'node:path';
-import { agentSchema } from '../../services/agent/config.js';
-import { discoverySchema } from '../../services/discovery/config.js';
-import { provisionerSchema } from '../../services/provisioner/config.js';
-import { readConfigFile } from '../../shared/config/config-file.js';
-import { secretsIn } from '../../shared/config/exposed-secrets.js';
-import { type PathContext, resolvePaths } from '../../shared/config/paths.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { UsageError } from '../command-error.js';
-import type { Service } from './file-table.js';
-import { sitePaths } from './file-table.js';
-import { layoutOf, siteFile } from './layout.js';
+import { agentSchema } from '../../services/agent/config.ts';
+import { discoverySchema } from '../../services/discovery/config.ts';
+import { provisionerSchema } from '../../services/provisioner/config.ts';
+import { readConfigFile } from '../../shared/config/config-file.ts';
+import { secretsIn } from '../../shared/config/exposed-secrets.ts';
+import { type PathContext, resolvePaths } from '../../shared/config/paths.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { UsageError } from '../command-error.ts';
+import type { Service } from './file-table.ts';
+import { sitePaths } from './file-table.ts';
+import { layoutOf, siteFile } from './layout.ts';
 
 export const settingsSchemas = {
   discovery: discoverySchema,

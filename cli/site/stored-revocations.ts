@@ -2,21 +2,21 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { pendingRestoreFolder } from '../../services/provisioner/config.js';
-import { pendingFiles } from '../../services/provisioner/offline/restore.js';
+import { pendingRestoreFolder } from '../../services/provisioner/config.ts';
+import { pendingFiles } from '../../services/provisioner/offline/restore.ts';
 import {
   readStoredRevocations,
   type StoredRevocations,
-} from '../../services/provisioner/offline/revocations.js';
-import { markAsRun } from '../../services/provisioner/offline/run-marker.js';
-import { ignoreErrors } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import type { Terminal } from '../terminal.js';
-import { storeOf } from './backup/site-store.js';
-import { sitePaths } from './file-table.js';
-import { isOnKubernetes, layoutOf, siteFile } from './layout.js';
-import { readSettings, usesNodeKeys } from './settings.js';
+} from '../../services/provisioner/offline/revocations.ts';
+import { markAsRun } from '../../services/provisioner/offline/run-marker.ts';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import type { Terminal } from '../terminal.ts';
+import { storeOf } from './backup/site-store.ts';
+import { sitePaths } from './file-table.ts';
+import { isOnKubernetes, layoutOf, siteFile } from './layout.ts';
+import { readSettings, usesNodeKeys } from './settings.ts';
 
 export interface StoreReading {
   /** Undefined if the site has no store. */

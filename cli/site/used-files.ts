@@ -2,13 +2,13 @@
 
 import { readdirSync, realpathSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { ignoreErrors } from '../../shared/errors.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { splitWords } from '../../shared/process/shell-words.js';
-import { type Service, siteDirectories, siteFiles, sitePaths } from './file-table.js';
-import { layoutOf, placeOf, siteFile, systemDirectory } from './layout.js';
-import { findProfileFiles } from './profile-files.js';
-import { isPublishing, readSettingPaths, readSettings } from './settings.js';
+import { ignoreErrors } from '../../shared/errors.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { splitWords } from '../../shared/process/shell-words.ts';
+import { type Service, siteDirectories, siteFiles, sitePaths } from './file-table.ts';
+import { layoutOf, placeOf, siteFile, systemDirectory } from './layout.ts';
+import { findProfileFiles } from './profile-files.ts';
+import { isPublishing, readSettingPaths, readSettings } from './settings.ts';
 
 export interface UsedFile {
   /** The absolute path on this host. The file may be missing, or outside the site. */

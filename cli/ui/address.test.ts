@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.js';
-import { resolveAddress } from './address.js';
+import { slipway, testFolder } from '../../test/support/fakes/fake-terminal.ts';
+import { resolveAddress } from './address.ts';
 
 const service = '--token-file token --port 7450 --public-url';
 

@@ -1,7 +1,7 @@
 // Validates the options that decide where the dashboard listens and how users sign in.
 
-import { AddressError, type HostPort, parseHostPort, parseIp } from '../../shared/net/addresses.js';
-import { UsageError } from '../command-error.js';
+import { AddressError, type HostPort, parseHostPort, parseIp } from '../../shared/net/addresses.ts';
+import { UsageError } from '../command-error.ts';
 
 /** The options as parsed by Commander. */
 export interface AddressOptions {

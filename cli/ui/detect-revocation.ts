@@ -1,8 +1,8 @@
 // Detects that the dashboard's key is revoked. A revocation is permanent, so the dashboard ends instead of polling on.
 
-import { RpcError } from '../../shared/grpc/errors.js';
-import { CommandError } from '../command-error.js';
-import type { ProvisionerApi } from './provisioner-api.js';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { CommandError } from '../command-error.ts';
+import type { ProvisionerApi } from './provisioner-api.ts';
 
 type GetStatus = ProvisionerApi['getStatus'];
 

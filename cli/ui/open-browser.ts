@@ -5,8 +5,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { messageOf } from '../../shared/errors.js';
-import type { Terminal } from '../terminal.js';
+import { messageOf } from '../../shared/errors.ts';
+import type { Terminal } from '../terminal.ts';
 
 /**
  * Runs the program in BROWSER, or the desktop's opener. Does nothing on a machine without a desktop, where the

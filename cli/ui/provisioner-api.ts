@@ -1,21 +1,21 @@
 // The dashboard's only access to the provisioner. All services share one transport.
 
-import type { Method } from '../../client/transport.js';
-import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.js';
-import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.js';
-import { InspectionServiceService } from '../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { PlanServiceService } from '../../shared/gen/slipway/provisioner/v1/plan.js';
-import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { listChanges, resolveId } from '../connection/changes.js';
-import { type Connection, withProvisioner } from '../connection/connect.js';
-import { extraTimeoutMs } from '../connection/extra.js';
-import type { ConnectionOptions, Target } from '../connection/options.js';
-import { watch } from '../connection/watch.js';
-import type { Terminal } from '../terminal.js';
+import type { Method } from '../../client/transport.ts';
+import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { InspectionServiceService } from '../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { PlanServiceService } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
+import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RolloutServiceService } from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { listChanges, resolveId } from '../connection/changes.ts';
+import { type Connection, withProvisioner } from '../connection/connect.ts';
+import { extraTimeoutMs } from '../connection/extra.ts';
+import type { ConnectionOptions, Target } from '../connection/options.ts';
+import { watch } from '../connection/watch.ts';
+import type { Terminal } from '../terminal.ts';
 
 /** One function for each RPC that the dashboard uses. They reject with a CommandError. */
 export type ProvisionerApi = ReturnType<typeof apiOf>;

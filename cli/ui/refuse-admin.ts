@@ -1,7 +1,7 @@
 // Keeps an admin's certificate out of a dashboard service, whose process is exposed to everyone who can reach its port.
 
-import { CommandError, exitCodes } from '../command-error.js';
-import type { ProvisionerApi } from './provisioner-api.js';
+import { CommandError, exitCodes } from '../command-error.ts';
+import type { ProvisionerApi } from './provisioner-api.ts';
 
 type GetStatus = ProvisionerApi['getStatus'];
 

@@ -1,14 +1,14 @@
 // Serves the dashboard for the duration of a command: `slipway ui` or `slipway demo --ui`.
 
-import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
-import type { ConnectionOptions } from '../connection/options.js';
-import type { Terminal } from '../terminal.js';
-import { type AddressOptions, resolveAddress } from './address.js';
-import { detectRevocation } from './detect-revocation.js';
-import { openBrowser } from './open-browser.js';
-import { withApi } from './provisioner-api.js';
-import { refuseAdmin } from './refuse-admin.js';
-import { startDashboard } from './server/dashboard.js';
+import { warnIfWorldReadable } from '../../shared/files/world-readable.ts';
+import type { ConnectionOptions } from '../connection/options.ts';
+import type { Terminal } from '../terminal.ts';
+import { type AddressOptions, resolveAddress } from './address.ts';
+import { detectRevocation } from './detect-revocation.ts';
+import { openBrowser } from './open-browser.ts';
+import { withApi } from './provisioner-api.ts';
+import { refuseAdmin } from './refuse-admin.ts';
+import { startDashboard } from './server/dashboard.ts';
 
 export interface ServeOptions extends ConnectionOptions, AddressOptions {
   /** Opens a browser, unless the dashboard runs as a service. */

@@ -16,10 +16,10 @@ import {
 import { tmpdir } from 'node:os';
 import { basename, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
-import { projectRoot } from '../../cli/files/project-root.js';
-import type { PackageFormat } from '../../shared/agent/package-name.js';
-import { bundleAgent } from './bundle.js';
-import { PackagingError, type Runtime } from './runtime.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import type { PackageFormat } from '../../shared/agent/package-name.ts';
+import { bundleAgent } from './bundle.ts';
+import { PackagingError, type Runtime } from './runtime.ts';
 
 /** Only for the .deb and the .rpm. The .tar.gz is always gzip, because released agents and user data unpack it. */
 export const compressions = ['xz', 'gzip'] as const;

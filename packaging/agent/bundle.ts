@@ -3,10 +3,10 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { build } from 'esbuild';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { bundledPackages, thirdPartyNotices } from '../build/bundled-packages.js';
-import { nodeBundle } from '../build/node-bundle.js';
-import { assertAscii, assertLightStart, assertSelfContained } from './check-bundle.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { bundledPackages, thirdPartyNotices } from '../build/bundled-packages.ts';
+import { nodeBundle } from '../build/node-bundle.ts';
+import { assertAscii, assertLightStart, assertSelfContained } from './check-bundle.ts';
 
 const main = 'services/agent/main.ts';
 

@@ -3,8 +3,8 @@
 import { isAscii } from 'node:buffer';
 import { isBuiltin } from 'node:module';
 import type { Metafile } from 'esbuild';
-import { onDemandLibraries } from '../build/node-bundle.js';
-import { PackagingError } from './runtime.js';
+import { onDemandLibraries } from '../build/node-bundle.ts';
+import { PackagingError } from './runtime.ts';
 
 interface HeavyCode {
   readonly path: RegExp;

@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { parseChecksums } from '../../cli/files/checksum-list.js';
-import { writeAtomically } from '../../cli/files/write.js';
-import { checksumFile, parsePackageName } from '../../shared/agent/package-name.js';
-import { readOrEmpty } from '../../shared/files/text-file.js';
+import { parseChecksums } from '../../cli/files/checksum-list.ts';
+import { writeAtomically } from '../../cli/files/write.ts';
+import { checksumFile, parsePackageName } from '../../shared/agent/package-name.ts';
+import { readOrEmpty } from '../../shared/files/text-file.ts';
 
 /**
  * Lists every agent package in the directory, whichever build wrote it, and keeps the lines about other files.

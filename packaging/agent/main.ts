@@ -4,13 +4,13 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
-import { CommandError } from '../../cli/command-error.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { buildPackages, type Compression, compressions, isInstalled } from './archives.js';
-import { writeChecksums } from './checksums.js';
-import { pinnedNode, pinnedRuntimes } from './pinned-node.js';
-import { inspectRuntime, PackagingError, supportWarning } from './runtime.js';
+import { CommandError } from '../../cli/command-error.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { buildPackages, type Compression, compressions, isInstalled } from './archives.ts';
+import { writeChecksums } from './checksums.ts';
+import { pinnedNode, pinnedRuntimes } from './pinned-node.ts';
+import { inspectRuntime, PackagingError, supportWarning } from './runtime.ts';
 
 const options = new Command('npm run package --')
   .description(

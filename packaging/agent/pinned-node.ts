@@ -4,8 +4,8 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { sha256 } from './checksums.js';
-import { inspectRuntime, PackagingError, type Runtime } from './runtime.js';
+import { sha256 } from './checksums.ts';
+import { inspectRuntime, PackagingError, type Runtime } from './runtime.ts';
 
 /** The hashes are those of bin/node, by Node.js's name for the architecture. See development/decisions/packaging.md. */
 export const pinnedNode = {

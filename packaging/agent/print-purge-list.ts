@@ -1,7 +1,7 @@
 // Entry point for prerm: prints the paths that a purge deletes, each followed by NUL.
 
-import { messageOf } from '../../shared/errors.js';
-import { purgeList } from './purge-list.js';
+import { messageOf } from '../../shared/errors.ts';
+import { purgeList } from './purge-list.ts';
 
 const warn = (message: string) => void process.stderr.write(`slipway-agent: ${message}\n`);
 

@@ -3,14 +3,14 @@
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import * as z from 'zod';
-import { stateEntries } from '../../services/agent/offline/state.js';
-import { manifestPath, settingsFile } from '../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../shared/agent/state/manifest.js';
-import { readConfigFile } from '../../shared/config/config-file.js';
-import { expandHome } from '../../shared/files/home.js';
-import { maxFileBytes, readTextFile } from '../../shared/files/text-file.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
+import { stateEntries } from '../../services/agent/offline/state.ts';
+import { manifestPath, settingsFile } from '../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../shared/agent/state/manifest.ts';
+import { readConfigFile } from '../../shared/config/config-file.ts';
+import { expandHome } from '../../shared/files/home.ts';
+import { maxFileBytes, readTextFile } from '../../shared/files/text-file.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
 
 const defaults = { jwt_file: '/etc/slipway/provisioning.jwt', state_dir: '/var/lib/slipway-agent' };
 

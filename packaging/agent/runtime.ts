@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { nodeVersionProblem } from '../../shared/process/node-version.js';
+import { nodeVersionProblem } from '../../shared/process/node-version.ts';
 
 /** The packages cannot be built. The message says how to fix that. */
 export class PackagingError extends Error {

@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { build } from 'esbuild';
-import { dashboardPackages } from './dashboard-packages.js';
+import { dashboardPackages } from './dashboard-packages.ts';
 
 const source = 'cli/ui/web';
 

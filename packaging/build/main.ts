@@ -2,9 +2,9 @@
 
 import { spawnSync } from 'node:child_process';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { type BundledPackage, bundledPackages, thirdPartyNotices } from './bundled-packages.js';
-import { bundleDashboard } from './dashboard.js';
-import { bundlePrograms } from './programs.js';
+import { type BundledPackage, bundledPackages, thirdPartyNotices } from './bundled-packages.ts';
+import { bundleDashboard } from './dashboard.ts';
+import { bundlePrograms } from './programs.ts';
 import { sourceDigest, writeStamp } from './stamp.js';
 
 // Taken first, so that an edit during the build makes the result stale.

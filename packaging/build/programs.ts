@@ -3,7 +3,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, relative } from 'node:path';
 import { build, type Plugin } from 'esbuild';
-import { nodeBundle } from './node-bundle.js';
+import { nodeBundle } from './node-bundle.ts';
 
 /** Maps a file's name in the bundle to its source. Neither has an extension. */
 type Entries = Readonly<Record<string, string>>;

@@ -2,8 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
-import { pinnedNode } from '../agent/pinned-node.js';
-import { dashboardPackages } from '../build/dashboard-packages.js';
+import { pinnedNode } from '../agent/pinned-node.ts';
+import { dashboardPackages } from '../build/dashboard-packages.ts';
 
 interface Component {
   readonly 'bom-ref': string;

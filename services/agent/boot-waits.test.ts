@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { waitForMachine } from './boot-waits.js';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { waitForMachine } from './boot-waits.ts';
 
 const never = Number.POSITIVE_INFINITY;
 

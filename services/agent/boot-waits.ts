@@ -4,11 +4,11 @@ import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { promisify } from 'node:util';
-import { type Clock, sleep } from '../../shared/async/clock.js';
-import { formatDuration } from '../../shared/config/durations.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import type { AgentConfig } from './config.js';
-import { usableName } from './platform/machine-names.js';
+import { type Clock, sleep } from '../../shared/async/clock.ts';
+import { formatDuration } from '../../shared/config/durations.ts';
+import type { Logger } from '../../shared/telemetry/logger.ts';
+import type { AgentConfig } from './config.ts';
+import { usableName } from './platform/machine-names.ts';
 
 /** The conditions that the start waits for. */
 export interface BootProbes {

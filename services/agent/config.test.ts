@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { loadAgentConfig } from './config.js';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { loadAgentConfig } from './config.ts';
 
 test.each([
   ['nginx -t\nsystemctl restart nginx\n', true],

@@ -1,16 +1,16 @@
 // Defines the agent's settings and their defaults.
 
 import * as z from 'zod';
-import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.js';
-import { identityField, labelsField } from '../../shared/agent/fields.js';
+import { parseProxyUrl } from '../../shared/agent/call-home/connect-proxy.ts';
+import { identityField, labelsField } from '../../shared/agent/fields.ts';
 import {
   maxServices,
   serviceNamePattern,
   serviceNameRule,
-} from '../../shared/agent/state/managed-settings.js';
-import { logFields } from '../../shared/config/common.js';
-import type { ConfigFile } from '../../shared/config/config-file.js';
-import { expectedButGot } from '../../shared/config/describe.js';
+} from '../../shared/agent/state/managed-settings.ts';
+import { logFields } from '../../shared/config/common.ts';
+import type { ConfigFile } from '../../shared/config/config-file.ts';
+import { expectedButGot } from '../../shared/config/describe.ts';
 import {
   duration,
   flag,
@@ -22,15 +22,15 @@ import {
   secret,
   secretPath,
   text,
-} from '../../shared/config/fields.js';
-import type { DeepReadonly } from '../../shared/config/freeze.js';
-import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
-import { rule } from '../../shared/config/rule.js';
-import { rolePatterns } from '../../shared/config/tls-settings.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { AddressError } from '../../shared/net/addresses.js';
-import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
-import { defaultPorts } from '../../shared/net/typed-address.js';
+} from '../../shared/config/fields.ts';
+import type { DeepReadonly } from '../../shared/config/freeze.ts';
+import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.ts';
+import { rule } from '../../shared/config/rule.ts';
+import { rolePatterns } from '../../shared/config/tls-settings.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { AddressError } from '../../shared/net/addresses.ts';
+import { proxyVariableFor } from '../../shared/net/proxy-variables.ts';
+import { defaultPorts } from '../../shared/net/typed-address.ts';
 
 /** Accepts IPv4 and IPv6 connections. */
 export const defaultListen = '[::]:7430';

@@ -1,7 +1,7 @@
 // Defines the error with which the agent refuses to run as the node of a copied disk, and its advice.
 
-import { ConfigError } from '../../shared/config-error.js';
-import type { CopiedDisk, MachineMark } from './platform/copied-disk.js';
+import { ConfigError } from '../../shared/config-error.ts';
+import type { CopiedDisk, MachineMark } from './platform/copied-disk.ts';
 
 const markNames: Readonly<Record<MachineMark, string>> = {
   MACHINE_ID: 'the machine ID',

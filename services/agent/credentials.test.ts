@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Enrolment } from '../../shared/agent/state/node-key.js';
-import { SiteKeys } from '../../test/support/site-keys.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { readCredentials } from './credentials.js';
+import type { Enrolment } from '../../shared/agent/state/node-key.ts';
+import { SiteKeys } from '../../test/support/site-keys.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { readCredentials } from './credentials.ts';
 
 const enrolment = { site: 'lab', isBound: true, caSha256: 'a'.repeat(64), caKeySha256: '' };
 

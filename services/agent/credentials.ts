@@ -1,17 +1,17 @@
 // Reads the provisioning token and the site's CA from the files that the settings name.
 
 import { X509Certificate } from 'node:crypto';
-import type { LocalTrust } from '../../shared/agent/site-ca/site-ca.js';
-import type { Enrolment } from '../../shared/agent/state/node-key.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { errorCode, messageOf } from '../../shared/errors.js';
-import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.js';
-import { warnIfWorldReadable } from '../../shared/files/world-readable.js';
-import { pemCertificates } from '../../shared/tls/certificate-chain.js';
-import { hasPin } from '../../shared/trust/ca-pin.js';
-import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { Secret } from '../../shared/trust/secret.js';
-import type { AgentConfig } from './config.js';
+import type { LocalTrust } from '../../shared/agent/site-ca/site-ca.ts';
+import type { Enrolment } from '../../shared/agent/state/node-key.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { errorCode, messageOf } from '../../shared/errors.ts';
+import { maxFileBytes, readTextFile, TextFileError } from '../../shared/files/text-file.ts';
+import { warnIfWorldReadable } from '../../shared/files/world-readable.ts';
+import { pemCertificates } from '../../shared/tls/certificate-chain.ts';
+import { hasPin } from '../../shared/trust/ca-pin.ts';
+import { type ProvisioningClaims, readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import type { AgentConfig } from './config.ts';
 
 export interface Credentials extends LocalTrust {
   /** Undefined if the node is enrolled and its token was deleted. */

@@ -1,9 +1,9 @@
 // Sends reports to the first discovery service that accepts them.
 
 import { status } from '@grpc/grpc-js';
-import type { Registry, Report } from '../../shared/agent/reports/report.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { type LastReport, reportFailure } from './control/status.js';
+import type { Registry, Report } from '../../shared/agent/reports/report.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { type LastReport, reportFailure } from './control/status.ts';
 
 export interface Endpoint {
   readonly address: string;

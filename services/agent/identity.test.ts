@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { ConfigError } from '../../shared/config-error.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { defaultIdentity } from './identity.js';
+import { ConfigError } from '../../shared/config-error.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { defaultIdentity } from './identity.ts';
 
 const machineId = '0123456789abcdef0123456789abcdef';
 

@@ -7,9 +7,9 @@
 // boots as web-1 or localhost, and becomes a new node if it boots as web-2.
 
 import { createHmac } from 'node:crypto';
-import { ConfigError } from '../../shared/config-error.js';
-import { type Identity, parseIdentity } from '../../shared/model/identity.js';
-import { hasName, type MachineNames, preferredName, usableName } from './platform/machine-names.js';
+import { ConfigError } from '../../shared/config-error.ts';
+import { type Identity, parseIdentity } from '../../shared/model/identity.ts';
+import { hasName, type MachineNames, preferredName, usableName } from './platform/machine-names.ts';
 
 /** The node as it was at its last start. */
 export interface PreviousNode {

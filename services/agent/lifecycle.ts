@@ -6,13 +6,13 @@ import {
   type BootOptions,
   endBoot,
   startBoot,
-} from '../../shared/agent/boot.js';
-import type { PendingStop } from '../../shared/agent/core/call.js';
-import { type BootCertificate, newBootCertificate } from '../../shared/agent/reports/boot-certificate.js';
-import { backoffMs } from '../../shared/async/backoff.js';
-import { sleep } from '../../shared/async/clock.js';
-import { messageOf } from '../../shared/errors.js';
-import type { ServedBoot } from './api/listener.js';
+} from '../../shared/agent/boot.ts';
+import type { PendingStop } from '../../shared/agent/core/call.ts';
+import { type BootCertificate, newBootCertificate } from '../../shared/agent/reports/boot-certificate.ts';
+import { backoffMs } from '../../shared/async/backoff.ts';
+import { sleep } from '../../shared/async/clock.ts';
+import { messageOf } from '../../shared/errors.ts';
+import type { ServedBoot } from './api/listener.ts';
 
 export interface LifecycleOptions {
   readonly boot: BootOptions;

@@ -1,9 +1,9 @@
 // Process entry point of the agent.
 
-import { exitOnSignals } from '../../shared/process/early-signals.js';
-import { exitOnOldNode } from '../../shared/process/node-version.js';
+import { exitOnSignals } from '../../shared/process/early-signals.ts';
+import { exitOnOldNode } from '../../shared/process/node-version.ts';
 
 exitOnSignals(process);
 exitOnOldNode('agent', process);
-const { runAgent } = await import('./program.js');
+const { runAgent } = await import('./program.ts');
 await runAgent(process);

@@ -2,23 +2,23 @@
 
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { durationMs } from '../../shared/config/durations.js';
-import { type ConfigSource, chooseFile } from '../../shared/config/load.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { errorCode, messageOf } from '../../shared/errors.js';
-import { runService } from '../../shared/process/run-service.js';
-import { StartError } from '../../shared/process/start-error.js';
-import { printable } from '../../shared/telemetry/printable.js';
-import { createApp } from './app.js';
-import { type AgentConfig, loadAgentConfig } from './config.js';
-import { resetCommand, statusCommand } from './control/commands.js';
-import { forgetCommand } from './control/forget.js';
-import { recoverCommand } from './control/recover.js';
-import { waitCommand } from './control/wait.js';
-import { guardExit } from './managed/start-guard.js';
-import { trialVariable } from './managed/trial.js';
-import { Versions } from './managed/versions.js';
-import { checkAgent } from './offline/check.js';
+import { durationMs } from '../../shared/config/durations.ts';
+import { type ConfigSource, chooseFile } from '../../shared/config/load.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { errorCode, messageOf } from '../../shared/errors.ts';
+import { runService } from '../../shared/process/run-service.ts';
+import { StartError } from '../../shared/process/start-error.ts';
+import { printable } from '../../shared/telemetry/printable.ts';
+import { createApp } from './app.ts';
+import { type AgentConfig, loadAgentConfig } from './config.ts';
+import { resetCommand, statusCommand } from './control/commands.ts';
+import { forgetCommand } from './control/forget.ts';
+import { recoverCommand } from './control/recover.ts';
+import { waitCommand } from './control/wait.ts';
+import { guardExit } from './managed/start-guard.ts';
+import { trialVariable } from './managed/trial.ts';
+import { Versions } from './managed/versions.ts';
+import { checkAgent } from './offline/check.ts';
 
 const defaultWait = '2m';
 

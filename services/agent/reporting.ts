@@ -1,23 +1,23 @@
 // Connects the agent's boots to discovery: by single reports, or by a stream if the node calls home.
 
 import type { Socket } from 'node:net';
-import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
-import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
-import { connectThrough } from '../../shared/agent/call-home/connect-proxy.js';
-import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.js';
-import { RegistryClient } from '../../shared/agent/reports/registry-client.js';
-import type { Registry } from '../../shared/agent/reports/report.js';
-import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.js';
-import type { CaRecovery } from '../../shared/agent/site-ca/recovery.js';
-import type { Clock } from '../../shared/async/clock.js';
-import { systemRandom } from '../../shared/async/random.js';
-import { type RegistryAnchor, registryCredentials } from '../../shared/grpc/client/service-credentials.js';
-import type { RpcError } from '../../shared/grpc/errors.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import type { Secret } from '../../shared/trust/secret.js';
-import type { AgentConfig } from './config.js';
-import { type LastReport, reportFailure } from './control/status.js';
-import { FailoverRegistry } from './failover-registry.js';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.ts';
+import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.ts';
+import { connectThrough } from '../../shared/agent/call-home/connect-proxy.ts';
+import type { BootCertificate } from '../../shared/agent/reports/boot-certificate.ts';
+import { RegistryClient } from '../../shared/agent/reports/registry-client.ts';
+import type { Registry } from '../../shared/agent/reports/report.ts';
+import { ReportFailureLog } from '../../shared/agent/reports/report-failure-log.ts';
+import type { CaRecovery } from '../../shared/agent/site-ca/recovery.ts';
+import type { Clock } from '../../shared/async/clock.ts';
+import { systemRandom } from '../../shared/async/random.ts';
+import { type RegistryAnchor, registryCredentials } from '../../shared/grpc/client/service-credentials.ts';
+import type { RpcError } from '../../shared/grpc/errors.ts';
+import type { Logger } from '../../shared/telemetry/logger.ts';
+import type { Secret } from '../../shared/trust/secret.ts';
+import type { AgentConfig } from './config.ts';
+import { type LastReport, reportFailure } from './control/status.ts';
+import { FailoverRegistry } from './failover-registry.ts';
 
 export interface ReportingOptions {
   readonly config: AgentConfig;

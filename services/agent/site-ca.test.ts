@@ -1,14 +1,14 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { SiteCa } from '../../shared/agent/site-ca/site-ca.js';
-import { StartError } from '../../shared/process/start-error.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import type { ProvisioningClaims } from '../../shared/trust/provisioning-token.js';
-import { newCa, statement, type TestCa } from '../../test/support/ca-statements.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { stateEntries } from './control/state-entries.js';
-import type { Credentials } from './credentials.js';
+import { SiteCa } from '../../shared/agent/site-ca/site-ca.ts';
+import { StartError } from '../../shared/process/start-error.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import type { ProvisioningClaims } from '../../shared/trust/provisioning-token.ts';
+import { newCa, statement, type TestCa } from '../../test/support/ca-statements.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { stateEntries } from './control/state-entries.ts';
+import type { Credentials } from './credentials.ts';
 
 const [a, b, c] = await Promise.all([newCa('a'), newCa('b'), newCa('c')]);
 const [add, drop] = [statement(1, a, a, b), statement(2, b, b)];

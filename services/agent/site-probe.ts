@@ -3,14 +3,14 @@
 import { randomUUID } from 'node:crypto';
 import { networkInterfaces } from 'node:os';
 import { status } from '@grpc/grpc-js';
-import { newBootCertificate } from '../../shared/agent/reports/boot-certificate.js';
-import { messageOf } from '../../shared/errors.js';
-import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { type Identity, newBootId } from '../../shared/model/identity.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { readNodeKey } from './control/state-dir.js';
-import { Reporting, type ReportingOptions } from './reporting.js';
+import { newBootCertificate } from '../../shared/agent/reports/boot-certificate.ts';
+import { messageOf } from '../../shared/errors.ts';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { type Identity, newBootId } from '../../shared/model/identity.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { readNodeKey } from './control/state-dir.ts';
+import { Reporting, type ReportingOptions } from './reporting.ts';
 
 export interface ProbeOptions extends ReportingOptions {
   readonly identity: Identity;

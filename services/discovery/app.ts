@@ -1,19 +1,19 @@
 // Wires the discovery service to its files, listeners and metrics.
 
-import { systemClock } from '../../shared/async/clock.js';
-import { systemLookup } from '../../shared/net/lookup.js';
-import { eventLoopMeter } from '../../shared/process/event-loop-meter.js';
-import type { App } from '../../shared/process/run-process.js';
-import { ShutdownPhases } from '../../shared/process/shutdown.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { type Addresses, Listeners } from './api/listeners.js';
-import type { DiscoveryConfig } from './config.js';
-import { type Dependencies, Discovery } from './discovery.js';
-import { openFiles } from './files.js';
-import { registerExpiryMetric } from './metrics.js';
-import { GrpcProber } from './probes/identify.js';
-import { readTargetFile } from './probes/targets.js';
+import { systemClock } from '../../shared/async/clock.ts';
+import { systemLookup } from '../../shared/net/lookup.ts';
+import { eventLoopMeter } from '../../shared/process/event-loop-meter.ts';
+import type { App } from '../../shared/process/run-process.ts';
+import { ShutdownPhases } from '../../shared/process/shutdown.ts';
+import type { Logger } from '../../shared/telemetry/logger.ts';
+import { Metrics } from '../../shared/telemetry/metrics.ts';
+import { type Addresses, Listeners } from './api/listeners.ts';
+import type { DiscoveryConfig } from './config.ts';
+import { type Dependencies, Discovery } from './discovery.ts';
+import { openFiles } from './files.ts';
+import { registerExpiryMetric } from './metrics.ts';
+import { GrpcProber } from './probes/identify.ts';
+import { readTargetFile } from './probes/targets.ts';
 
 /** A running discovery service. */
 export interface DiscoveryApp extends App, AsyncDisposable {

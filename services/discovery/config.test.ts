@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { loadDiscoveryConfig } from './config.js';
+import { defaultRolePatterns } from '../../shared/tls/roles.ts';
+import { loadDiscoveryConfig } from './config.ts';
 
 let folder = '';
 

@@ -7,7 +7,7 @@ import {
   jwtVerifyCertField,
   nodeNetworksField,
   revokedTokensField,
-} from '../../shared/config/common.js';
+} from '../../shared/config/common.ts';
 import {
   duration,
   flag,
@@ -16,9 +16,9 @@ import {
   listOf,
   path,
   wholeNumber,
-} from '../../shared/config/fields.js';
-import type { DeepReadonly } from '../../shared/config/freeze.js';
-import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.js';
+} from '../../shared/config/fields.ts';
+import type { DeepReadonly } from '../../shared/config/freeze.ts';
+import { type ConfigSource, type Loaded, loadConfig } from '../../shared/config/load.ts';
 
 const common = commonFields({ listen: '0.0.0.0:7412', monitorPort: 7411 });
 

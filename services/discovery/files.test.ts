@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { loggerTo } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { discoverySchema } from './config.js';
-import { openFiles } from './files.js';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { discoverySchema } from './config.ts';
+import { openFiles } from './files.ts';
 
 test('logs an unusable targets file at startup, and rejects it only in a check', async () => {
   const lines: unknown[] = [];

@@ -1,18 +1,18 @@
 // Opens the files that the settings name at startup, and reports all problems together.
 
-import type { Clock } from '../../shared/async/clock.js';
-import { ConfigError, collectProblems, type Problem } from '../../shared/config-error.js';
-import { messageOf } from '../../shared/errors.js';
-import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.js';
-import { tryNormaliseAddress } from '../../shared/net/typed-address.js';
-import type { Logger } from '../../shared/telemetry/logger.js';
-import { openStatementFile, type StatementFile } from '../../shared/tls/ca-statement-file.js';
-import { RevokedTokens } from '../../shared/trust/revoked-tokens.js';
-import type { TokenVerifier } from '../../shared/trust/token-verifier.js';
-import type { DiscoveryConfig } from './config.js';
-import { parseTargetList, TargetListError } from './probes/target-list.js';
-import { isFile, type ReadText } from './probes/targets.js';
-import { openTokens } from './reports/tokens.js';
+import type { Clock } from '../../shared/async/clock.ts';
+import { ConfigError, collectProblems, type Problem } from '../../shared/config-error.ts';
+import { messageOf } from '../../shared/errors.ts';
+import { loadTls, type Tls } from '../../shared/grpc/server/load-tls.ts';
+import { tryNormaliseAddress } from '../../shared/net/typed-address.ts';
+import type { Logger } from '../../shared/telemetry/logger.ts';
+import { openStatementFile, type StatementFile } from '../../shared/tls/ca-statement-file.ts';
+import { RevokedTokens } from '../../shared/trust/revoked-tokens.ts';
+import type { TokenVerifier } from '../../shared/trust/token-verifier.ts';
+import type { DiscoveryConfig } from './config.ts';
+import { parseTargetList, TargetListError } from './probes/target-list.ts';
+import { isFile, type ReadText } from './probes/targets.ts';
+import { openTokens } from './reports/tokens.ts';
 
 export interface Files {
   /** Undefined if tls.mode is insecure. */

@@ -1,9 +1,9 @@
 // Discovery's Prometheus metrics.
 
-import type { HandshakeFailure } from '../../shared/grpc/server/handshake-watcher.js';
-import { reportRefusalReasons } from '../../shared/refusals/reasons.js';
-import type { Metrics } from '../../shared/telemetry/metrics.js';
-import { type RefusalReason, type ReportType, reportTypes } from './model/announcement.js';
+import type { HandshakeFailure } from '../../shared/grpc/server/handshake-watcher.ts';
+import { reportRefusalReasons } from '../../shared/refusals/reasons.ts';
+import type { Metrics } from '../../shared/telemetry/metrics.ts';
+import { type RefusalReason, type ReportType, reportTypes } from './model/announcement.ts';
 
 /** The values that the gauges read on each scrape. */
 export interface Readings {

@@ -1,7 +1,7 @@
 // Tests the streams and keepalives that replace the repeated reports of nodes without enrolment.
 
 import { expect, test } from 'vitest';
-import { startSwitchboard } from '../../test/support/harnesses/switchboard-harness.js';
+import { startSwitchboard } from '../../test/support/harnesses/switchboard-harness.ts';
 
 async function start(settings: Record<string, unknown> = {}) {
   const site = await startSwitchboard(settings);

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { discoverySchema } from './config.js';
-import { openFilesNeeded } from './program.js';
+import { discoverySchema } from './config.ts';
+import { openFilesNeeded } from './program.ts';
 
 const needed = (settings = {}) =>
   openFilesNeeded(discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings }));

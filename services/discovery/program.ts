@@ -1,8 +1,8 @@
 // Runs discovery as a process: configuration, logging and startup.
 
-import { runService } from '../../shared/process/run-service.js';
-import { createApp } from './app.js';
-import { type DiscoveryConfig, loadDiscoveryConfig } from './config.js';
+import { runService } from '../../shared/process/run-service.ts';
+import { createApp } from './app.ts';
+import { type DiscoveryConfig, loadDiscoveryConfig } from './config.ts';
 
 /** Runs discovery until a stop signal arrives. */
 export function runDiscovery(process: NodeJS.Process): Promise<void> {

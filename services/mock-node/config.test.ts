@@ -1,6 +1,6 @@
 import { resolve } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { FlagError, parseFlags, warningsOf } from './config.js';
+import { FlagError, parseFlags, warningsOf } from './config.ts';
 
 const insecure = ['--tls-mode', 'insecure'];
 

@@ -1,25 +1,25 @@
 // Validates the mock node's flags and converts them to a configuration. Reports all problems at once.
 
 import { resolve } from 'node:path';
-import { findVersionProblem } from '../../shared/agent/core/release.js';
-import { durationMs, monthWarning } from '../../shared/config/durations.js';
-import { misplacedContent } from '../../shared/config/misplaced.js';
-import { suggestion } from '../../shared/config/nearest.js';
-import { messageOf } from '../../shared/errors.js';
-import { expandHome } from '../../shared/files/home.js';
-import { type Identity, parseIdentity } from '../../shared/model/identity.js';
-import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import { defaultPorts, normaliseAddress } from '../../shared/net/typed-address.js';
-import type { LogLevel } from '../../shared/telemetry/logger.js';
-import type { Addressing } from './api/listeners.js';
-import type { Fault } from './faults/fault.js';
-import { parseFaults } from './faults/parse.js';
-import { readFlags } from './flags.js';
-import { type AssignedPersona, personasOf } from './personas/assignment.js';
-import { parseWeights } from './personas/weights.js';
-import type { Machine } from './platform/agent-facts.js';
-import { identityOf, maxLoopbackNodes } from './swarm/names.js';
-import { maxNodes, readFactsFile, readNodeList } from './swarm/node-list.js';
+import { findVersionProblem } from '../../shared/agent/core/release.ts';
+import { durationMs, monthWarning } from '../../shared/config/durations.ts';
+import { misplacedContent } from '../../shared/config/misplaced.ts';
+import { suggestion } from '../../shared/config/nearest.ts';
+import { messageOf } from '../../shared/errors.ts';
+import { expandHome } from '../../shared/files/home.ts';
+import { type Identity, parseIdentity } from '../../shared/model/identity.ts';
+import { formatHostPort, parseHostPort } from '../../shared/net/addresses.ts';
+import { defaultPorts, normaliseAddress } from '../../shared/net/typed-address.ts';
+import type { LogLevel } from '../../shared/telemetry/logger.ts';
+import type { Addressing } from './api/listeners.ts';
+import type { Fault } from './faults/fault.ts';
+import { parseFaults } from './faults/parse.ts';
+import { readFlags } from './flags.ts';
+import { type AssignedPersona, personasOf } from './personas/assignment.ts';
+import { parseWeights } from './personas/weights.ts';
+import type { Machine } from './platform/agent-facts.ts';
+import { identityOf, maxLoopbackNodes } from './swarm/names.ts';
+import { maxNodes, readFactsFile, readNodeList } from './swarm/node-list.ts';
 
 export interface MockNodeConfig {
   /** host:port. */

@@ -1,7 +1,7 @@
 // Defines the mock node's flags, their defaults and the usage text, and tokenizes the command line.
 
 import { parseArgs } from 'node:util';
-import { suggestion } from '../../shared/config/nearest.js';
+import { suggestion } from '../../shared/config/nearest.ts';
 
 export const usage = `usage: slipway mock-node [flags]
 

@@ -1,12 +1,12 @@
 // Defines the mock node's Prometheus metrics.
 
-import { type ServedRpc, servedRpcs } from '../../shared/agent/api/service.js';
-import type { StatusName } from '../../shared/grpc/errors.js';
-import { anyValue } from '../../shared/telemetry/metric-labels.js';
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { type EffectKind, effectKinds } from './faults/fault.js';
-import type { Phase } from './swarm/node.js';
-import { phases } from './swarm/swarm.js';
+import { type ServedRpc, servedRpcs } from '../../shared/agent/api/service.ts';
+import type { StatusName } from '../../shared/grpc/errors.ts';
+import { anyValue } from '../../shared/telemetry/metric-labels.ts';
+import { Metrics } from '../../shared/telemetry/metrics.ts';
+import { type EffectKind, effectKinds } from './faults/fault.ts';
+import type { Phase } from './swarm/node.ts';
+import { phases } from './swarm/swarm.ts';
 
 export interface MockNodeMetrics {
   readonly metrics: Metrics;

@@ -2,13 +2,13 @@
 // have shut down.
 
 import { hostname } from 'node:os';
-import { warnIfFileLimitLow } from '../../shared/process/nofile.js';
-import { runProcess } from '../../shared/process/run-process.js';
-import { createLogger } from '../../shared/telemetry/logger.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { createApp } from './app.js';
-import { FlagError, type MockNodeConfig, parseFlags, warningsOf } from './config.js';
-import { usage } from './flags.js';
+import { warnIfFileLimitLow } from '../../shared/process/nofile.ts';
+import { runProcess } from '../../shared/process/run-process.ts';
+import { createLogger } from '../../shared/telemetry/logger.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { createApp } from './app.ts';
+import { FlagError, type MockNodeConfig, parseFlags, warningsOf } from './config.ts';
+import { usage } from './flags.ts';
 
 /** Runs the nodes, or prints the usage for `--help`. Exits with code 2 if a flag is invalid. */
 export async function runMockNode(process: NodeJS.Process): Promise<void> {

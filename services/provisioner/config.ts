@@ -10,8 +10,8 @@ import {
   jwtVerifyCertField,
   nodeNetworksField,
   revokedTokensField,
-} from '../../shared/config/common.js';
-import { formatDuration } from '../../shared/config/durations.js';
+} from '../../shared/config/common.ts';
+import { formatDuration } from '../../shared/config/durations.ts';
 import {
   duration,
   enumOf,
@@ -24,35 +24,35 @@ import {
   secretPath,
   text,
   wholeNumber,
-} from '../../shared/config/fields.js';
-import { type ConfigSource, chooseFile, type Loaded, loadConfig } from '../../shared/config/load.js';
-import { rule } from '../../shared/config/rule.js';
-import { ConfigError } from '../../shared/config-error.js';
-import { isWithin } from '../../shared/model/file-rules.js';
-import { proxyVariableFor } from '../../shared/net/proxy-variables.js';
-import { defaultPorts } from '../../shared/net/typed-address.js';
-import type { Secret } from '../../shared/trust/secret.js';
-import { allowedNameProblem } from './content/csr/csr.js';
-import { DenyListError, defaultDenyPatterns, parseDenyList } from './content/csr/deny-list.js';
-import { CommandError, parseHelperCommand } from './content/helper/command.js';
-import { readTokenFile, TokenFileError } from './content/tokens/token-file.js';
-import { confirmTimeoutMs } from './cycle/confirmations.js';
-import type { AttestationSettings } from './identity/attestation/tpm-list.js';
-import type { NodeKeysMode } from './model/binding.js';
-import { nodeKeysModes } from './model/binding.js';
-import type { CertificateSettings } from './model/certificate-settings.js';
-import { certificatesFields } from './settings/certificates.js';
+} from '../../shared/config/fields.ts';
+import { type ConfigSource, chooseFile, type Loaded, loadConfig } from '../../shared/config/load.ts';
+import { rule } from '../../shared/config/rule.ts';
+import { ConfigError } from '../../shared/config-error.ts';
+import { isWithin } from '../../shared/model/file-rules.ts';
+import { proxyVariableFor } from '../../shared/net/proxy-variables.ts';
+import { defaultPorts } from '../../shared/net/typed-address.ts';
+import type { Secret } from '../../shared/trust/secret.ts';
+import { allowedNameProblem } from './content/csr/csr.ts';
+import { DenyListError, defaultDenyPatterns, parseDenyList } from './content/csr/deny-list.ts';
+import { CommandError, parseHelperCommand } from './content/helper/command.ts';
+import { readTokenFile, TokenFileError } from './content/tokens/token-file.ts';
+import { confirmTimeoutMs } from './cycle/confirmations.ts';
+import type { AttestationSettings } from './identity/attestation/tpm-list.ts';
+import type { NodeKeysMode } from './model/binding.ts';
+import { nodeKeysModes } from './model/binding.ts';
+import type { CertificateSettings } from './model/certificate-settings.ts';
+import { certificatesFields } from './settings/certificates.ts';
 import {
   type ClusterSettings,
   clusterFields,
   clusterWarnings,
   type MemberConfig,
   memberConfigOf,
-} from './settings/cluster.js';
-import { joinField, joinWarnings } from './settings/join.js';
-import { checkSecretsDirectory, publishingWarnings } from './settings/publishing.js';
-import { webhooksField, webhookWarnings } from './settings/webhooks.js';
-import { readDigestKeyFile } from './updates/deliveries/digest-key.js';
+} from './settings/cluster.ts';
+import { joinField, joinWarnings } from './settings/join.ts';
+import { checkSecretsDirectory, publishingWarnings } from './settings/publishing.ts';
+import { webhooksField, webhookWarnings } from './settings/webhooks.ts';
+import { readDigestKeyFile } from './updates/deliveries/digest-key.ts';
 
 /** The entries of `expiry_files`. @limit credentials A configuration error. */
 const maxExpiryFiles = 100;

@@ -1,8 +1,8 @@
 // Runs the provisioner as a service process, with configuration loading and logging.
 
-import { runService } from '../../shared/process/run-service.js';
-import { createApp } from './app.js';
-import { loadProvisionerConfig, type ProvisionerConfig } from './config.js';
+import { runService } from '../../shared/process/run-service.ts';
+import { createApp } from './app.ts';
+import { loadProvisionerConfig, type ProvisionerConfig } from './config.ts';
 
 /** Runs the provisioner until it receives a stop signal. */
 export function runProvisioner(process: NodeJS.Process): Promise<void> {

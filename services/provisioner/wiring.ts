@@ -1,40 +1,40 @@
 // The provisioner's composition root: builds its components from the configuration and connects them.
 // app.ts adds storage, listeners and shutdown; the fault simulation calls it with overrides.
 
-import type { Identity } from '../../shared/model/identity.js';
-import { sharedAbortController } from '../../shared/process/shutdown.js';
-import type { Readiness } from '../../shared/telemetry/monitor.js';
-import type { MemberWork } from './cluster/membership.js';
-import { type PartitionWork, soleWork } from './cluster/partition-work.js';
-import type { ProvisionerConfig } from './config.js';
-import type { PresenceProbe } from './cycle/node-client/presence.js';
-import type { OperatorPause } from './cycle/queue/pause.js';
-import type { Scheduler } from './cycle/queue/scheduler.js';
-import type { DiscoveryCas } from './cycle/sightings/discovery-cas.js';
-import type { SiteRefusals } from './cycle/sightings/site-refusals.js';
-import type { BindingCommands } from './identity/bindings/commands.js';
-import type { NodeKeys } from './identity/bindings/node-keys.js';
-import { recordedRetirements } from './identity/bindings/recorded-retirements.js';
-import type { IssuedTokens } from './identity/tokens/issued-tokens.js';
-import type { EventSink } from './model/event.js';
-import { isCheckIn } from './model/node-event.js';
-import type { RevocationKind } from './model/revocation.js';
-import type { SiteWatch } from './monitoring/diagnosis/site-watch.js';
-import { createNodeMetrics } from './monitoring/metrics/nodes.js';
-import { HealthCache } from './monitoring/selection/health-cache.js';
-import { NodeSelector } from './monitoring/selection/selector.js';
-import type { Overview } from './monitoring/status/overview.js';
-import type { OperatorDirectory } from './operator/certificates/operator-directory.js';
-import type { OperatorControl } from './operator/operator-control.js';
-import type { Revocations } from './operator/revocations.js';
-import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.js';
-import { createCredentialLists } from './startup/wiring/credential-lists.js';
-import { createStatus } from './startup/wiring/monitoring.js';
-import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.js';
-import { createPlanners, type Planners } from './startup/wiring/plan.js';
-import { createIntake, createPause, createScheduler, createWork } from './startup/wiring/queue.js';
-import { createRuns } from './startup/wiring/run.js';
-import { createNetwork } from './startup/wiring/transport.js';
+import type { Identity } from '../../shared/model/identity.ts';
+import { sharedAbortController } from '../../shared/process/shutdown.ts';
+import type { Readiness } from '../../shared/telemetry/monitor.ts';
+import type { MemberWork } from './cluster/membership.ts';
+import { type PartitionWork, soleWork } from './cluster/partition-work.ts';
+import type { ProvisionerConfig } from './config.ts';
+import type { PresenceProbe } from './cycle/node-client/presence.ts';
+import type { OperatorPause } from './cycle/queue/pause.ts';
+import type { Scheduler } from './cycle/queue/scheduler.ts';
+import type { DiscoveryCas } from './cycle/sightings/discovery-cas.ts';
+import type { SiteRefusals } from './cycle/sightings/site-refusals.ts';
+import type { BindingCommands } from './identity/bindings/commands.ts';
+import type { NodeKeys } from './identity/bindings/node-keys.ts';
+import { recordedRetirements } from './identity/bindings/recorded-retirements.ts';
+import type { IssuedTokens } from './identity/tokens/issued-tokens.ts';
+import type { EventSink } from './model/event.ts';
+import { isCheckIn } from './model/node-event.ts';
+import type { RevocationKind } from './model/revocation.ts';
+import type { SiteWatch } from './monitoring/diagnosis/site-watch.ts';
+import { createNodeMetrics } from './monitoring/metrics/nodes.ts';
+import { HealthCache } from './monitoring/selection/health-cache.ts';
+import { NodeSelector } from './monitoring/selection/selector.ts';
+import type { Overview } from './monitoring/status/overview.ts';
+import type { OperatorDirectory } from './operator/certificates/operator-directory.ts';
+import type { OperatorControl } from './operator/operator-control.ts';
+import type { Revocations } from './operator/revocations.ts';
+import { createBase, type Dependencies, type Later, type Overrides } from './startup/wiring/base.ts';
+import { createCredentialLists } from './startup/wiring/credential-lists.ts';
+import { createStatus } from './startup/wiring/monitoring.ts';
+import { createBindingWork, createControl, createEphemeralNames } from './startup/wiring/operator.ts';
+import { createPlanners, type Planners } from './startup/wiring/plan.ts';
+import { createIntake, createPause, createScheduler, createWork } from './startup/wiring/queue.ts';
+import { createRuns } from './startup/wiring/run.ts';
+import { createNetwork } from './startup/wiring/transport.ts';
 import {
   createCaApproval,
   createCaDistribution,
@@ -44,16 +44,16 @@ import {
   createSiteWatch,
   createTracking,
   createUpdater,
-} from './startup/wiring/updates.js';
-import { logLines } from './state/events/log-lines.js';
-import { Announcer } from './state/records/announcer.js';
-import type { NodeRecords } from './state/records/node-records.js';
-import type { ContentResults } from './updates/changes/content-results.js';
-import type { StoredDeliveries } from './updates/deliveries/deliveries.js';
-import type { Planner } from './updates/plan/planner.js';
-import type { RolloutSite } from './updates/rollouts/context.js';
-import type { CaApproval } from './updates/site-ca/ca-approval.js';
-import type { Updater } from './updates/updater.js';
+} from './startup/wiring/updates.ts';
+import { logLines } from './state/events/log-lines.ts';
+import { Announcer } from './state/records/announcer.ts';
+import type { NodeRecords } from './state/records/node-records.ts';
+import type { ContentResults } from './updates/changes/content-results.ts';
+import type { StoredDeliveries } from './updates/deliveries/deliveries.ts';
+import type { Planner } from './updates/plan/planner.ts';
+import type { RolloutSite } from './updates/rollouts/context.ts';
+import type { CaApproval } from './updates/site-ca/ca-approval.ts';
+import type { Updater } from './updates/updater.ts';
 
 export type { Dependencies, Overrides };
 

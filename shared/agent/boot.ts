@@ -1,23 +1,23 @@
 // Starts a node: activates the stored configuration, then creates the agent and its reporter.
 
 import { basename } from 'node:path';
-import type { CheckIn } from '../model/check-in.js';
-import { type Identity, newBootId } from '../model/identity.js';
-import { hasExpired, isBroken, isNotYetValid } from '../model/installation.js';
-import type { Secret } from '../trust/secret.js';
-import { Agent } from './core/agent.js';
-import type { AgentOptions } from './core/agent-options.js';
-import { BootEnrolment } from './core/enrolment.js';
-import { InstallationWatch } from './core/installation-watch.js';
-import { CredentialWatch } from './credential-watch.js';
-import type { BootCertificate } from './reports/boot-certificate.js';
-import type { Registry } from './reports/report.js';
-import { Reporter } from './reports/reporter.js';
-import { planRenewal, renewalDelayMs, validityOf } from './state/credential-times.js';
-import { reportedFailure } from './state/known-secrets.js';
-import { certificateName, serverTokenFile } from './state/layout.js';
-import type { CaPins, NodeKey } from './state/node-key.js';
-import type { NodeStore } from './state/node-store.js';
+import type { CheckIn } from '../model/check-in.ts';
+import { type Identity, newBootId } from '../model/identity.ts';
+import { hasExpired, isBroken, isNotYetValid } from '../model/installation.ts';
+import type { Secret } from '../trust/secret.ts';
+import { Agent } from './core/agent.ts';
+import type { AgentOptions } from './core/agent-options.ts';
+import { BootEnrolment } from './core/enrolment.ts';
+import { InstallationWatch } from './core/installation-watch.ts';
+import { CredentialWatch } from './credential-watch.ts';
+import type { BootCertificate } from './reports/boot-certificate.ts';
+import type { Registry } from './reports/report.ts';
+import { Reporter } from './reports/reporter.ts';
+import { planRenewal, renewalDelayMs, validityOf } from './state/credential-times.ts';
+import { reportedFailure } from './state/known-secrets.ts';
+import { certificateName, serverTokenFile } from './state/layout.ts';
+import type { CaPins, NodeKey } from './state/node-key.ts';
+import type { NodeStore } from './state/node-store.ts';
 
 /** The credentials of one boot. */
 export interface BootCredentials {

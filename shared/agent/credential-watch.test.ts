@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { type Identity, newRunId } from '../model/identity.js';
-import { loggerTo } from '../telemetry/logger.js';
-import { CredentialWatch } from './credential-watch.js';
-import { planRenewal, renewalDelayMs } from './state/credential-times.js';
-import { commitConfiguration, initialState, withStage } from './state/node-state.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { type Identity, newRunId } from '../model/identity.ts';
+import { loggerTo } from '../telemetry/logger.ts';
+import { CredentialWatch } from './credential-watch.ts';
+import { planRenewal, renewalDelayMs } from './state/credential-times.ts';
+import { commitConfiguration, initialState, withStage } from './state/node-state.ts';
 
 const hourMs = 3_600_000;
 

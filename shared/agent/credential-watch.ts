@@ -1,8 +1,8 @@
 // Watches the credentials of a configured boot: signals when their renewal becomes due, and logs their expiry.
 
-import type { Clock, Timer } from '../async/clock.js';
-import type { Logger } from '../telemetry/logger.js';
-import type { CredentialTimes } from './state/node-state.js';
+import type { Clock, Timer } from '../async/clock.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import type { CredentialTimes } from './state/node-state.ts';
 
 export interface CredentialWatchOptions {
   readonly times: CredentialTimes;

@@ -1,9 +1,9 @@
 // Defines the schemas of a node's name and labels, for the settings of both agents.
 
 import * as z from 'zod';
-import { expectedButGot } from '../config/describe.js';
-import { text } from '../config/fields.js';
-import { parseIdentity } from '../model/identity.js';
+import { expectedButGot } from '../config/describe.ts';
+import { text } from '../config/fields.ts';
+import { parseIdentity } from '../model/identity.ts';
 
 /** The labels of an agent, a mock node or `demo --profiles`. @limit agent A configuration error, or exit code 2. */
 const maxLabels = 16;

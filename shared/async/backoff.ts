@@ -1,6 +1,6 @@
 // Exponential backoff with jitter.
 
-import type { Random } from './random.js';
+import type { Random } from './random.ts';
 
 export interface BackoffOptions {
   /** The delay after the first failure, before jitter. */

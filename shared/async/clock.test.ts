@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { systemClock } from './clock.js';
+import { systemClock } from './clock.ts';
 
 it('honours and cancels delays above the setTimeout limit', () => {
   vi.useFakeTimers();

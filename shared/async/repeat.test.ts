@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { sleep } from './clock.js';
-import { repeat, type Schedule } from './repeat.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { sleep } from './clock.ts';
+import { repeat, type Schedule } from './repeat.ts';
 
 /** Runs a task that takes 30 ms, for 300 ms, and returns when it began. */
 async function startsOf(schedule: Schedule): Promise<number[]> {

@@ -1,6 +1,6 @@
 // Runs a periodic task until a signal is aborted.
 
-import { type Clock, sleep } from './clock.js';
+import { type Clock, sleep } from './clock.ts';
 
 export interface Schedule {
   /** The time from the end of one run to the start of the next. A function is called before each pause. */

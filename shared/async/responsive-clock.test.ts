@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { ResponsiveClock } from './responsive-clock.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { ResponsiveClock } from './responsive-clock.ts';
 
 /** Time that passes in a stall is visible on the clock, although no timer ran. */
 function setUp() {

@@ -1,7 +1,7 @@
 // A clock that stands still while the event loop is stalled. Timeouts on it measure how long a peer took, and
 // not how long this process was too busy, suspended or short of CPU to read the answer.
 
-import { type Clock, systemClock, type Timer } from './clock.js';
+import { type Clock, systemClock, type Timer } from './clock.ts';
 
 const tickMs = 50;
 

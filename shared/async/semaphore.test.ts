@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Semaphore } from './semaphore.js';
+import { Semaphore } from './semaphore.ts';
 
 test('limits concurrency and grants permits in FIFO order', async () => {
   const semaphore = new Semaphore(2);

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { TimeSlicer } from './time-slicer.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { TimeSlicer } from './time-slicer.ts';
 
 /** Sets up a slicer whose clock and event-loop iterations the test controls. */
 function setUp() {

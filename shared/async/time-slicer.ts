@@ -1,6 +1,6 @@
 // Time-slices expensive reads: together they get 2 ms per event-loop iteration, so they cannot starve other work.
 
-import type { Clock } from './clock.js';
+import type { Clock } from './clock.ts';
 
 /** Schedules a callback for a later event-loop iteration. */
 type Defer = (callback: () => void) => void;

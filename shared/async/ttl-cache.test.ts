@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { TtlCache, type TtlCacheOptions } from './ttl-cache.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { TtlCache, type TtlCacheOptions } from './ttl-cache.ts';
 
 const ttlMs = 60_000;
 

@@ -1,7 +1,7 @@
 // A size-bounded cache whose entries expire by the injected clock. It evicts the least recently written entry first.
 
 import { LRUCache } from 'lru-cache';
-import type { Clock, Timer } from './clock.js';
+import type { Clock, Timer } from './clock.ts';
 
 export interface TtlCacheOptions<K> {
   /** At least 1. */

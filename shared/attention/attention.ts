@@ -1,16 +1,16 @@
 // Decides what needs an operator, grouped by cause. `slipway status` and the dashboard show one entry for each cause, and
 // the provisioner announces it. Nodes belong to the problem, the change or the rollout that has caused their findings.
 
-import type { ListChangesResponse } from '../gen/slipway/provisioner/v1/changes.js';
-import type { FindingGroup } from '../gen/slipway/provisioner/v1/findings.js';
-import type { GetFleetHealthResponse } from '../gen/slipway/provisioner/v1/fleet.js';
-import type { ListPendingMachinesResponse } from '../gen/slipway/provisioner/v1/identity.js';
-import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
-import type { ListRolloutsResponse } from '../gen/slipway/provisioner/v1/rollouts.js';
-import type { ListWebhooksResponse } from '../gen/slipway/provisioner/v1/webhooks.js';
-import { type ChangeCause, changeCauses, type RolloutCause } from './change-causes.js';
-import { merged, originOf, take } from './finding-groups.js';
-import { type ServiceCause, serviceCauses } from './service-causes.js';
+import type { ListChangesResponse } from '../gen/slipway/provisioner/v1/changes.ts';
+import type { FindingGroup } from '../gen/slipway/provisioner/v1/findings.ts';
+import type { GetFleetHealthResponse } from '../gen/slipway/provisioner/v1/fleet.ts';
+import type { ListPendingMachinesResponse } from '../gen/slipway/provisioner/v1/identity.ts';
+import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.ts';
+import type { ListRolloutsResponse } from '../gen/slipway/provisioner/v1/rollouts.ts';
+import type { ListWebhooksResponse } from '../gen/slipway/provisioner/v1/webhooks.ts';
+import { type ChangeCause, changeCauses, type RolloutCause } from './change-causes.ts';
+import { merged, originOf, take } from './finding-groups.ts';
+import { type ServiceCause, serviceCauses } from './service-causes.ts';
 
 /** The provisioner's responses. One is undefined if its call has failed, or if the site lacks the feature. */
 export interface SiteReport {

@@ -1,10 +1,10 @@
 // Finds the changes and the rollouts that need an operator, with the findings that each has caused.
 
-import type { Change } from '../gen/slipway/provisioner/v1/changes.js';
-import type { Finding, FindingGroup } from '../gen/slipway/provisioner/v1/findings.js';
-import { type Rollout, RolloutOperation, RolloutState } from '../gen/slipway/provisioner/v1/rollouts.js';
-import { withoutSecrets } from '../model/profiles-revision.js';
-import { originOf, take } from './finding-groups.js';
+import type { Change } from '../gen/slipway/provisioner/v1/changes.ts';
+import type { Finding, FindingGroup } from '../gen/slipway/provisioner/v1/findings.ts';
+import { type Rollout, RolloutOperation, RolloutState } from '../gen/slipway/provisioner/v1/rollouts.ts';
+import { withoutSecrets } from '../model/profiles-revision.ts';
+import { originOf, take } from './finding-groups.ts';
 
 /** A change that has failed on waiting machines, and whose content new ones still receive. */
 export interface ChangeCause {

@@ -1,6 +1,6 @@
 // Names the first few of many nodes.
 
-import { printable } from '../telemetry/printable.js';
+import { printable } from '../telemetry/printable.ts';
 
 const shownNames = 3;
 

@@ -1,8 +1,8 @@
 // Finds the faults that the state of the provisioner's components shows, whether or not it lists them as problems.
 
-import { type Member, MemberState } from '../gen/slipway/provisioner/v1/cluster.js';
-import type { CredentialStatus, GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
-import { type ListWebhooksResponse, WebhookState } from '../gen/slipway/provisioner/v1/webhooks.js';
+import { type Member, MemberState } from '../gen/slipway/provisioner/v1/cluster.ts';
+import type { CredentialStatus, GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.ts';
+import { type ListWebhooksResponse, WebhookState } from '../gen/slipway/provisioner/v1/webhooks.ts';
 
 const credentialKinds = ['CREDENTIAL_EXPIRY', 'SIGNER_UNAVAILABLE', 'FILE_INVALID'] as const;
 

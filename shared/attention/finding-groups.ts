@@ -1,6 +1,6 @@
 // Assigns groups of findings to their causes, each to one.
 
-import type { FindingGroup } from '../gen/slipway/provisioner/v1/findings.js';
+import type { FindingGroup } from '../gen/slipway/provisioner/v1/findings.ts';
 
 /** Removes the selected groups, and returns one for each of their codes. */
 export function take(

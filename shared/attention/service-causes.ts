@@ -1,9 +1,9 @@
 // Groups the listed problems and the faults of the site's services by cause.
 
-import type { SiteProblem } from '../gen/slipway/provisioner/v1/problems.js';
-import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
-import type { ListWebhooksResponse } from '../gen/slipway/provisioner/v1/webhooks.js';
-import { type Fault, faultsOf } from './faults.js';
+import type { SiteProblem } from '../gen/slipway/provisioner/v1/problems.ts';
+import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.ts';
+import type { ListWebhooksResponse } from '../gen/slipway/provisioner/v1/webhooks.ts';
+import { type Fault, faultsOf } from './faults.ts';
 
 /** It has at least one problem or one fault. */
 export interface ServiceCause {

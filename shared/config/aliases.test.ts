@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseConfig } from './config-file.js';
+import { parseConfig } from './config-file.ts';
 
 test('resolves an anchor that is used many times, or defined again', () => {
   const { settings, warnings } = parseConfig(

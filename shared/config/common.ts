@@ -1,7 +1,7 @@
 // Defines the settings that all services share.
 
 import { resolve } from 'node:path';
-import type { TlsConfig } from '../tls/tls-config.js';
+import type { TlsConfig } from '../tls/tls-config.ts';
 import {
   duration,
   enumOf,
@@ -14,8 +14,8 @@ import {
   resolving,
   text,
   verificationKey,
-} from './fields.js';
-import { tlsSettings } from './tls-settings.js';
+} from './fields.ts';
+import { tlsSettings } from './tls-settings.ts';
 
 /** ASCII only, because the site name is sent in gRPC metadata and used in metric labels. */
 const sitePattern = /^[!-~](?:[ -~]{0,62}[!-~])?$/;

@@ -14,14 +14,14 @@ import {
   YAMLMap,
   YAMLParseError,
 } from 'yaml';
-import { ConfigError, type Problem } from '../config-error.js';
-import { errorCode, messageOf } from '../errors.js';
-import { processUser } from '../files/process-user.js';
-import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.js';
-import { quotingHint, resolveAliases, type YamlFinding } from './aliases.js';
-import { describeKind } from './describe.js';
-import { isMap } from './freeze.js';
-import { whitespaceProblems, whitespaceWarnings } from './whitespace.js';
+import { ConfigError, type Problem } from '../config-error.ts';
+import { errorCode, messageOf } from '../errors.ts';
+import { processUser } from '../files/process-user.ts';
+import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.ts';
+import { quotingHint, resolveAliases, type YamlFinding } from './aliases.ts';
+import { describeKind } from './describe.ts';
+import { isMap } from './freeze.ts';
+import { whitespaceProblems, whitespaceWarnings } from './whitespace.ts';
 
 export interface ConfigFile {
   /** The file's path for use in messages, with a note if the file does not exist. */

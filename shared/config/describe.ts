@@ -1,6 +1,6 @@
 // Describes values in configuration error messages.
 
-import { maskPasswords } from '../mask-passwords.js';
+import { maskPasswords } from '../mask-passwords.ts';
 
 const maxShownLength = 60;
 

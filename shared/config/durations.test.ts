@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { mutationsOf, seeded } from '../../test/support/mutations.js';
-import { DurationError, durationMs, formatDuration, parseDuration } from './durations.js';
+import { mutationsOf, seeded } from '../../test/support/mutations.ts';
+import { DurationError, durationMs, formatDuration, parseDuration } from './durations.ts';
 
 interface Vector {
   readonly input: string;

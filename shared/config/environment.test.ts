@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.js';
-import { Secret } from '../trust/secret.js';
+import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.ts';
+import { Secret } from '../trust/secret.ts';
 
 const files = new ConfigFiles();
 

@@ -2,9 +2,9 @@
 // path in upper case, with `_` as the separator.
 
 import * as z from 'zod';
-import { isMap } from './freeze.js';
-import { nearest } from './nearest.js';
-import { coreOf, type Setting } from './schema.js';
+import { isMap } from './freeze.ts';
+import { nearest } from './nearest.ts';
+import { coreOf, type Setting } from './schema.ts';
 
 const prefix = 'SLIPWAY_';
 

@@ -2,9 +2,9 @@
 
 import { statSync } from 'node:fs';
 import * as z from 'zod';
-import type { ConfigFile } from './config-file.js';
-import { isMap } from './freeze.js';
-import { coreOf } from './schema.js';
+import type { ConfigFile } from './config-file.ts';
+import { isMap } from './freeze.ts';
+import { coreOf } from './schema.ts';
 
 /** @param ignoredKeys settings that the schema lacks and that are accepted all the same */
 export function exposedSecretWarnings(

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { ConfigFiles, problemsOf } from '../../test/support/sample-config.js';
+import { ConfigFiles, problemsOf } from '../../test/support/sample-config.ts';
 import {
   duration,
   hostPortOrFile,
@@ -13,8 +13,8 @@ import {
   text,
   unsupportedSetting,
   verificationKey,
-} from './fields.js';
-import { loadConfig } from './load.js';
+} from './fields.ts';
+import { loadConfig } from './load.ts';
 
 const files = new ConfigFiles();
 

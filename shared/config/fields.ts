@@ -4,15 +4,15 @@ import { existsSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { resolve } from 'node:path';
 import * as z from 'zod';
-import { AddressError, parseHostPort } from '../net/addresses.js';
-import { parseCidr } from '../net/dial-policy.js';
-import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../net/typed-address.js';
-import { Secret } from '../trust/secret.js';
-import { describeKind, expectedButGot } from './describe.js';
-import { DurationError, durationMs, formatDuration } from './durations.js';
-import { misplacedContent } from './misplaced.js';
-import { suggestion } from './nearest.js';
-import type { ResolveIn } from './paths.js';
+import { AddressError, parseHostPort } from '../net/addresses.ts';
+import { parseCidr } from '../net/dial-policy.ts';
+import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../net/typed-address.ts';
+import { Secret } from '../trust/secret.ts';
+import { describeKind, expectedButGot } from './describe.ts';
+import { DurationError, durationMs, formatDuration } from './durations.ts';
+import { misplacedContent } from './misplaced.ts';
+import { suggestion } from './nearest.ts';
+import type { ResolveIn } from './paths.ts';
 
 /** Returns a zod error callback that reports the expected and the actual value. */
 function expecting(expected: string): (issue: { readonly input?: unknown }) => string {

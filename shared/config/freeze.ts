@@ -1,6 +1,6 @@
 // Makes a loaded configuration immutable, both in its type and at run time.
 
-import type { Secret } from '../trust/secret.js';
+import type { Secret } from '../trust/secret.ts';
 
 // biome-ignore lint/complexity/noBannedTypes: every function type must pass through unchanged
 type Leaf = string | number | boolean | bigint | symbol | null | undefined | Function | Secret | RegExp;

@@ -1,9 +1,9 @@
 // Converts zod issues to configuration problems, and provides default messages for plain zod types.
 
 import type * as z from 'zod';
-import type { Problem } from '../config-error.js';
-import { expectedButGot } from './describe.js';
-import { suggestion } from './nearest.js';
+import type { Problem } from '../config-error.ts';
+import { expectedButGot } from './describe.ts';
+import { suggestion } from './nearest.ts';
 
 type Issue = z.core.$ZodIssue;
 

@@ -1,10 +1,10 @@
 import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { ConfigFiles, loadSample, minimalConfig, sampleSchema } from '../../test/support/sample-config.js';
-import { ConfigError } from '../config-error.js';
-import { insecureWarnings } from './common.js';
-import { loadConfig } from './load.js';
+import { ConfigFiles, loadSample, minimalConfig, sampleSchema } from '../../test/support/sample-config.ts';
+import { ConfigError } from '../config-error.ts';
+import { insecureWarnings } from './common.ts';
+import { loadConfig } from './load.ts';
 
 const files = new ConfigFiles();
 

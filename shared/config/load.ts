@@ -2,18 +2,18 @@
 // All problems are reported together, and no setting is ignored silently.
 
 import type * as z from 'zod';
-import type { Problem } from '../config-error.js';
-import { expandHome } from '../files/home.js';
-import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.js';
-import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.js';
-import { exposedSecretWarnings } from './exposed-secrets.js';
-import { type DeepReadonly, deepFreeze } from './freeze.js';
-import { defaultIssueMessage, problemsOf } from './issues.js';
-import { LocatedConfigError } from './origin.js';
-import { resolvePaths } from './paths.js';
-import { type Setting, settingsOf } from './schema.js';
-import { typingWarnings } from './typing-warnings.js';
-import { unknownKeyProblem, unknownKeys } from './unknown-keys.js';
+import type { Problem } from '../config-error.ts';
+import { expandHome } from '../files/home.ts';
+import { type ConfigFile, type FileChoice, readConfigFile } from './config-file.ts';
+import { configVariable, type Overlaid, overlayEnvironment, variableOf } from './environment.ts';
+import { exposedSecretWarnings } from './exposed-secrets.ts';
+import { type DeepReadonly, deepFreeze } from './freeze.ts';
+import { defaultIssueMessage, problemsOf } from './issues.ts';
+import { LocatedConfigError } from './origin.ts';
+import { resolvePaths } from './paths.ts';
+import { type Setting, settingsOf } from './schema.ts';
+import { typingWarnings } from './typing-warnings.ts';
+import { unknownKeyProblem, unknownKeys } from './unknown-keys.ts';
 
 /** The sources of settings. The environment overrides the file. */
 export interface ConfigSource {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nearest } from './nearest.js';
+import { nearest } from './nearest.ts';
 
 const settings = [
   'site',

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { ConfigError } from '../config-error.js';
-import { LocatedConfigError, withVariableOrigins } from './origin.js';
+import { ConfigError } from '../config-error.ts';
+import { LocatedConfigError, withVariableOrigins } from './origin.ts';
 
 async function annotate(env: NodeJS.ProcessEnv, ...problems: { path: string; message: string }[]) {
   const original = new ConfigError('the configuration of test', problems);

@@ -1,8 +1,8 @@
 // Adds the environment variable's name to configuration problems that are found after loading, such as an
 // unusable file.
 
-import { ConfigError, type Problem } from '../config-error.js';
-import { variableOf } from './environment.js';
+import { ConfigError, type Problem } from '../config-error.ts';
+import { variableOf } from './environment.ts';
 
 /** Its problems already name their line or variable. */
 export class LocatedConfigError extends ConfigError {}

@@ -4,9 +4,9 @@
 import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import * as z from 'zod';
-import { expandHome } from '../files/home.js';
-import { isMap } from './freeze.js';
-import { coreOf, fieldOf } from './schema.js';
+import { expandHome } from '../files/home.ts';
+import { isMap } from './freeze.ts';
+import { coreOf, fieldOf } from './schema.ts';
 
 /** A field's function for making its value absolute. Called by {@link resolvePaths}. */
 export type ResolveIn = (folder: string, value: string, warn: (warning: string) => void) => string;

@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.js';
-import { ConfigError } from '../config-error.js';
-import { loadConfig } from './load.js';
+import { ConfigFiles, loadSample, minimalConfig, problemsOf } from '../../test/support/sample-config.ts';
+import { ConfigError } from '../config-error.ts';
+import { loadConfig } from './load.ts';
 
 const files = new ConfigFiles();
 

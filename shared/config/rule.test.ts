@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import * as z from 'zod';
-import { ConfigFiles, problemsOf } from '../../test/support/sample-config.js';
-import { duration, wholeNumber } from './fields.js';
-import { loadConfig } from './load.js';
-import { rule } from './rule.js';
+import { ConfigFiles, problemsOf } from '../../test/support/sample-config.ts';
+import { duration, wholeNumber } from './fields.ts';
+import { loadConfig } from './load.ts';
+import { rule } from './rule.ts';
 
 const files = new ConfigFiles();
 

@@ -1,7 +1,7 @@
 // Validation rules that span several settings, such as one timeout having to exceed another.
 
 import * as z from 'zod';
-import { dotted } from './issues.js';
+import { dotted } from './issues.ts';
 
 /**
  * Creates a zod check: `schema.check(rule(['run_timeout', 'upgrade_timeout'], (c) => …))`. It runs even if

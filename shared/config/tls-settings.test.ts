@@ -1,8 +1,8 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { ConfigFiles, loadSample, problemsOf, sampleSchema } from '../../test/support/sample-config.js';
-import { defaultRolePatterns } from '../tls/roles.js';
-import { insecureWarnings } from './common.js';
-import { loadConfig } from './load.js';
+import { ConfigFiles, loadSample, problemsOf, sampleSchema } from '../../test/support/sample-config.ts';
+import { defaultRolePatterns } from '../tls/roles.ts';
+import { insecureWarnings } from './common.ts';
+import { loadConfig } from './load.ts';
 
 const files = new ConfigFiles();
 

@@ -1,11 +1,11 @@
 // Defines the schema for a service's `tls` settings.
 
 import * as z from 'zod';
-import { messageOf } from '../errors.js';
-import { areValidGroups, groupNames } from '../tls/groups.js';
-import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.js';
-import { enumOf, listOf, path, secretPath, text } from './fields.js';
-import { rule } from './rule.js';
+import { messageOf } from '../errors.ts';
+import { areValidGroups, groupNames } from '../tls/groups.ts';
+import { checkRolePattern, defaultRolePatterns, type Role } from '../tls/roles.ts';
+import { enumOf, listOf, path, secretPath, text } from './fields.ts';
+import { rule } from './rule.ts';
 
 interface TlsInput {
   readonly mode: 'required' | 'insecure';

@@ -2,10 +2,10 @@
 // quote a value, which may be a secret, unless it is a duration or a path.
 
 import * as z from 'zod';
-import { monthWarning } from './durations.js';
-import { variableOf } from './environment.js';
-import { isMap } from './freeze.js';
-import { coreOf, type Setting } from './schema.js';
+import { monthWarning } from './durations.ts';
+import { variableOf } from './environment.ts';
+import { isMap } from './freeze.ts';
+import { coreOf, type Setting } from './schema.ts';
 
 /** @param settings before their paths are resolved */
 export function typingWarnings(settings: unknown, known: readonly Setting[]): string[] {

@@ -1,10 +1,10 @@
 // Reports unknown keys in a configuration file. They are usually typos that would otherwise be ignored.
 
 import * as z from 'zod';
-import type { Problem } from '../config-error.js';
-import { isMap } from './freeze.js';
-import { nearest } from './nearest.js';
-import { coreOf, fieldOf } from './schema.js';
+import type { Problem } from '../config-error.ts';
+import { isMap } from './freeze.ts';
+import { nearest } from './nearest.ts';
+import { coreOf, fieldOf } from './schema.ts';
 
 /** Returns the dotted paths of all keys that are not in the schema, in file order. */
 export function unknownKeys(value: unknown, schema: z.core.$ZodType, path = ''): string[] {

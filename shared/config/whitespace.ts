@@ -1,6 +1,6 @@
 // Finds invisible or pasted characters that break YAML, because the parser reports only their consequences.
 
-import type { Problem } from '../config-error.js';
+import type { Problem } from '../config-error.ts';
 
 const maxProblems = 5;
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { sleep } from '../async/clock.js';
-import { FilePoller, type PollTrigger } from './file-poller.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { sleep } from '../async/clock.ts';
+import { FilePoller, type PollTrigger } from './file-poller.ts';
 
 /** Creates a poller whose polls take 100 ms and record when they start. */
 function create(intervalMs?: number) {

@@ -1,6 +1,6 @@
 // The base class for files that are reloaded while a process runs. For a new file, try WatchedFiles first.
 
-import type { Clock, Timer } from '../async/clock.js';
+import type { Clock, Timer } from '../async/clock.ts';
 
 /** Whether a poll was started by the interval or by `refresh`. */
 export type PollTrigger = 'TIMER' | 'REFRESH';

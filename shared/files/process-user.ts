@@ -1,7 +1,7 @@
 // Names the user of this process for error messages, because an operator usually runs as another user than the service.
 
 import { userInfo } from 'node:os';
-import { ignoreErrors } from '../errors.js';
+import { ignoreErrors } from '../errors.ts';
 
 let description: string | undefined;
 

@@ -3,8 +3,8 @@
 import { renameSync, rmSync } from 'node:fs';
 import { type FileHandle, mkdir, open, rename, rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { errorCode } from '../errors.js';
-import { createFile, syncDirectory } from './safe-fs.js';
+import { errorCode } from '../errors.ts';
+import { createFile, syncDirectory } from './safe-fs.ts';
 
 interface StagingOptions {
   /** The umask applies. */

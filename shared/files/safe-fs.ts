@@ -18,8 +18,8 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { errorCode, isError, messageOf } from '../errors.js';
-import { copyMetadata, haveAcls, withoutGroupAccess } from './metadata.js';
+import { errorCode, isError, messageOf } from '../errors.ts';
+import { copyMetadata, haveAcls, withoutGroupAccess } from './metadata.ts';
 
 export interface Attributes {
   readonly mode?: number | undefined;

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { encodings } from '../../test/support/text-encodings.js';
-import { decodeText, readTextFile, readTextFileAsync, TextFileError } from './text-file.js';
+import { encodings } from '../../test/support/text-encodings.ts';
+import { decodeText, readTextFile, readTextFileAsync, TextFileError } from './text-file.ts';
 
 describe('decodeText', () => {
   const lines = ['# A comment', 'site: Zürich', 'workers: 4', ''];

@@ -2,7 +2,7 @@
 
 import { closeSync, constants, fstatSync, openSync, readFileSync, readSync, type Stats } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { ignoreErrors } from '../errors.js';
+import { ignoreErrors } from '../errors.ts';
 
 /** A configuration file. @limit all The start fails. */
 const maxConfigurationBytes = 4 * 2 ** 20;

@@ -1,9 +1,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { WatchedFiles } from './watched-files.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { WatchedFiles } from './watched-files.ts';
 
 async function open(content: string) {
   const path = join(temporaryDirectory(), 'limit');

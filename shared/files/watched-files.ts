@@ -1,10 +1,10 @@
 // Keeps a value that is parsed from files up to date. While the files are invalid, the previous value stays in use.
 
-import type { Clock } from '../async/clock.js';
-import { messageOf } from '../errors.js';
-import type { Logger } from '../telemetry/logger.js';
-import { FilePoller } from './file-poller.js';
-import { maxFileBytes, readTextFileAsync } from './text-file.js';
+import type { Clock } from '../async/clock.ts';
+import { messageOf } from '../errors.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { FilePoller } from './file-poller.ts';
+import { maxFileBytes, readTextFileAsync } from './text-file.ts';
 
 export interface WatchedFilesOptions<T> {
   /** Names the files in messages. */

@@ -14,7 +14,7 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { errorCode } from '../errors.js';
+import { errorCode } from '../errors.ts';
 
 /** A full disk is temporary, and the services start on one. */
 const diskFullCodes: readonly (string | undefined)[] = ['ENOSPC', 'EDQUOT'];

@@ -3,7 +3,7 @@
 import { gunzipSync } from 'node:zlib';
 import { createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf';
 import { type FileDescriptorSet, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt';
-import { compressedDescriptors } from '../gen/descriptors.js';
+import { compressedDescriptors } from '../gen/descriptors.ts';
 
 /** Decodes the descriptor set, which takes a few milliseconds. */
 export function descriptorSet(): FileDescriptorSet {

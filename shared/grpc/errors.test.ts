@@ -1,9 +1,9 @@
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { Any } from '../gen/google/protobuf/any.js';
-import { ErrorInfo } from '../gen/google/rpc/error_details.js';
-import { Status } from '../gen/google/rpc/status.js';
-import { fromServiceError, RpcError, statusName, toStatus } from './errors.js';
+import { Any } from '../gen/google/protobuf/any.ts';
+import { ErrorInfo } from '../gen/google/rpc/error_details.ts';
+import { Status } from '../gen/google/rpc/status.ts';
+import { fromServiceError, RpcError, statusName, toStatus } from './errors.ts';
 
 function received(sent: Partial<StatusObject>): ServiceError {
   const { code = status.UNKNOWN, details = '', metadata = new Metadata() } = sent;

@@ -1,8 +1,8 @@
 // Defines RpcError, which handlers throw and callers catch, and converts it to and from a gRPC status.
 
 import { Metadata, type ServiceError, type StatusObject, status } from '@grpc/grpc-js';
-import { clip } from '../text.js';
-import { decodeDetails, encodeDetails } from './status-details.js';
+import { clip } from '../text.ts';
+import { decodeDetails, encodeDetails } from './status-details.ts';
 
 export type StatusName = keyof typeof status;
 

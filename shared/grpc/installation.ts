@@ -1,12 +1,12 @@
 // Converts installations and check-ins between their wire and domain types. Bad values are dropped instead of
 // rejected, because a damaged file must not keep its node from checking in.
 
-import type { CheckIn as WireCheckIn } from '../gen/slipway/discovery/v1/registry.js';
-import * as wire from '../gen/slipway/node/v1/installation.js';
-import { boundEarlierAttributes } from '../model/attribute-resets.js';
-import type { CheckIn } from '../model/check-in.js';
-import { fileOriginsSchema } from '../model/file-rules.js';
-import { parseRunId } from '../model/identity.js';
+import type { CheckIn as WireCheckIn } from '../gen/slipway/discovery/v1/registry.ts';
+import * as wire from '../gen/slipway/node/v1/installation.ts';
+import { boundEarlierAttributes } from '../model/attribute-resets.ts';
+import type { CheckIn } from '../model/check-in.ts';
+import { fileOriginsSchema } from '../model/file-rules.ts';
+import { parseRunId } from '../model/identity.ts';
 import {
   type Credential,
   type CredentialList,
@@ -18,9 +18,9 @@ import {
   maxUnstoppedServices,
   serviceProblems,
   type UnstoppedService,
-} from '../model/installation.js';
-import { clip } from '../text.js';
-import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.js';
+} from '../model/installation.ts';
+import { clip } from '../text.ts';
+import { maxTimestampMs, optionalTimestamp, toTimestamp } from './time.ts';
 
 /** An edited file's path, or a service's name or message, in a check-in. @limit agent It is truncated. */
 const maxTextBytes = 200;

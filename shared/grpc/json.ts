@@ -2,7 +2,7 @@
 // RFC 3339, durations look like "1.5s", and 64-bit integers are strings.
 
 import { fromBinary, type JsonValue, toJson } from '@bufbuild/protobuf';
-import { descriptors } from './descriptors.js';
+import { descriptors } from './descriptors.ts';
 
 /** @param name the full message name, such as `slipway.provisioner.v1.Event` */
 export function decodeToJson(name: string, bytes: Uint8Array): JsonValue {

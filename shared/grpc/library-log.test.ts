@@ -1,8 +1,8 @@
 import { logVerbosity, Metadata, setLogVerbosity } from '@grpc/grpc-js';
 import { log as libraryLog } from '@grpc/grpc-js/build/src/logging.js';
 import { expect, onTestFinished, test } from 'vitest';
-import { loggerTo } from '../telemetry/logger.js';
-import { routeLibraryLog } from './library-log.js';
+import { loggerTo } from '../telemetry/logger.ts';
+import { routeLibraryLog } from './library-log.ts';
 
 test('redacts tokens and proofs from traced request headers', () => {
   const lines: string[] = [];

@@ -1,7 +1,7 @@
 // Redirects grpc-js log output, which otherwise goes to stderr in its own format.
 
 import { setLogger } from '@grpc/grpc-js';
-import type { Logger } from '../telemetry/logger.js';
+import type { Logger } from '../telemetry/logger.ts';
 
 /**
  * Routes grpc-js messages to `log` at debug level. Important failures also reach callers as errors. This

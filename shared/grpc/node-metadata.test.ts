@@ -1,6 +1,6 @@
 import { Metadata } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { type NodeMetadata, readNodeMetadata, writeNodeMetadata } from './node-metadata.js';
+import { type NodeMetadata, readNodeMetadata, writeNodeMetadata } from './node-metadata.ts';
 
 const values: NodeMetadata = {
   proof: 'ab'.repeat(32),

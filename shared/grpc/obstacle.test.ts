@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
-import { obstacleOf } from './obstacle.js';
+import { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.ts';
+import { obstacleOf } from './obstacle.ts';
 
 const breaker = { open: true, reason: 'HELPER_EXIT' };
 const credentials = [{ name: 'jwt_signing_token', usable: false, message: 'it has expired' }];

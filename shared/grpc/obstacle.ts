@@ -1,6 +1,6 @@
 // Finds out from the provisioner's status why it cannot start runs.
 
-import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.js';
+import type { GetStatusResponse } from '../gen/slipway/provisioner/v1/provisioner.ts';
 
 export interface Obstacle {
   readonly message: string;

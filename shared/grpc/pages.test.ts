@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { countFitting, decodePageToken, encodePageToken, pageSizeOf } from './pages.js';
+import { countFitting, decodePageToken, encodePageToken, pageSizeOf } from './pages.ts';
 
 test.each([
   [0, 100],

@@ -1,13 +1,13 @@
 // Encodes and decodes grpc-status-details-bin (ErrorInfo, RetryInfo and BadRequest), with size limits in both
 // directions.
 
-import { ignoreErrors } from '../errors.js';
-import type { Any } from '../gen/google/protobuf/any.js';
-import { BadRequest, ErrorInfo, RetryInfo } from '../gen/google/rpc/error_details.js';
-import { Status } from '../gen/google/rpc/status.js';
-import { clip } from '../text.js';
-import { errorDomain } from './reasons.js';
-import { fromDuration, toDuration } from './time.js';
+import { ignoreErrors } from '../errors.ts';
+import type { Any } from '../gen/google/protobuf/any.ts';
+import { BadRequest, ErrorInfo, RetryInfo } from '../gen/google/rpc/error_details.ts';
+import { Status } from '../gen/google/rpc/status.ts';
+import { clip } from '../text.ts';
+import { errorDomain } from './reasons.ts';
+import { fromDuration, toDuration } from './time.ts';
 
 /** The decoded details of a status. */
 export interface Details {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Duration } from '../gen/google/protobuf/duration.js';
-import { fromDuration, toDuration, toTimestamp } from './time.js';
+import { Duration } from '../gen/google/protobuf/duration.ts';
+import { fromDuration, toDuration, toTimestamp } from './time.ts';
 
 test.each([
   [0, 0n, 0],

@@ -1,6 +1,6 @@
 // Converts between milliseconds and protobuf durations and timestamps. Never throws on out-of-range values.
 
-import type { Duration } from '../gen/google/protobuf/duration.js';
+import type { Duration } from '../gen/google/protobuf/duration.ts';
 
 /** The maximum of google.protobuf.Duration: about 10,000 years. */
 const maxDurationMs = 315_576_000_000_000;

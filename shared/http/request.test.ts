@@ -3,8 +3,8 @@ import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { productVersion } from '../telemetry/version.js';
-import { requestWithin, sendRequest } from './request.js';
+import { productVersion } from '../telemetry/version.ts';
+import { requestWithin, sendRequest } from './request.ts';
 
 async function serve(listener: RequestListener): Promise<URL> {
   const server = createServer(listener).listen(0, '127.0.0.1');

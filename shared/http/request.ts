@@ -2,9 +2,9 @@
 
 import http, { type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import https from 'node:https';
-import { formatDuration } from '../config/durations.js';
-import { errorCode, messageOf } from '../errors.js';
-import { productVersion } from '../telemetry/version.js';
+import { formatDuration } from '../config/durations.ts';
+import { errorCode, messageOf } from '../errors.ts';
+import { productVersion } from '../telemetry/version.ts';
 
 export interface HttpRequest
   extends Pick<https.RequestOptions, 'agent' | 'ca' | 'createConnection' | 'path' | 'signal'> {

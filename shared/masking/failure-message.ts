@@ -1,8 +1,8 @@
 // Masks or removes the hooks' output in a node's failure message, and keeps the lines that the agent has written.
 
-import { maxActivationMessageBytes, rollbackIncompletePrefix } from '../model/activation-failure.js';
-import { keepEnds } from '../text.js';
-import { maskSecrets } from './mask-secrets.js';
+import { maxActivationMessageBytes, rollbackIncompletePrefix } from '../model/activation-failure.ts';
+import { keepEnds } from '../text.ts';
+import { maskSecrets } from './mask-secrets.ts';
 
 /** Starts the line that stands for output that an agent has withheld. */
 export const withheldPrefix = 'The output may contain a secret';

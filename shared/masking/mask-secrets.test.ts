@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { lastBytes } from '../text.js';
-import { maskFailure, withoutOutput } from './failure-message.js';
-import { maskSecrets } from './mask-secrets.js';
+import { lastBytes } from '../text.ts';
+import { maskFailure, withoutOutput } from './failure-message.ts';
+import { maskSecrets } from './mask-secrets.ts';
 
 const runs = { seed: 1, numRuns: 150 };
 

@@ -11,7 +11,7 @@
 //
 // The time is linear in the sizes of the text and of the values.
 
-import { bytesOf, type Decoding, decodingsOf } from './decodings.js';
+import { bytesOf, type Decoding, decodingsOf } from './decodings.ts';
 
 const mask = '[secret]';
 const fragmentBytes = 8;

@@ -1,7 +1,7 @@
 // Defines the activation failure that a node reports and that discovery passes on to the provisioner.
 
 import * as z from 'zod';
-import type { RunId } from './identity.js';
+import type { RunId } from './identity.ts';
 
 export const activationCauses = [
   'ROLLBACK_FAILED',

@@ -1,6 +1,6 @@
 // Defines advice as typed steps, and renders the steps that fit a site and a node.
 
-import { joinSentences } from '../text.js';
+import { joinSentences } from '../text.ts';
 
 /** The known properties of the site and the node. A step that depends on an unknown property states its condition. */
 export interface Circumstances {

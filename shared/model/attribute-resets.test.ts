@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { boundEarlierAttributes } from './attribute-resets.js';
+import { boundEarlierAttributes } from './attribute-resets.ts';
 
 const item = { path: '/etc/app.conf', attribute: 'mode', value: 0o644, protectsData: false };
 

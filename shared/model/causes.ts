@@ -1,7 +1,7 @@
 // The table of causes: each code's meaning, its remedy, and its effect on rollouts and renewals. The codes are stable,
 // because programs match on them. Run "npm run docs" after a change, to update the manual.
 
-import { type Advice, only, step } from './advice.js';
+import { type Advice, only, step } from './advice.ts';
 
 export interface Cause {
   /** Continues "because". SOURCE stands for the node's profile or the helper. */

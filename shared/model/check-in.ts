@@ -1,8 +1,8 @@
 // Defines the state that an enrolled, configured node includes in each of its reports.
 
-import type { DownloadProgress } from './agent-upgrade.js';
-import type { BootId, Identity, RunId } from './identity.js';
-import type { Installation } from './installation.js';
+import type { DownloadProgress } from './agent-upgrade.ts';
+import type { BootId, Identity, RunId } from './identity.ts';
+import type { Installation } from './installation.ts';
 
 export interface CheckIn {
   /** The last update or renewal that the node has activated since it was provisioned. */

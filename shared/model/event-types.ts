@@ -1,8 +1,8 @@
 // Declares how each type of provisioning event is logged, audited and shown. Operators' scripts match the messages.
 
-import type { LogLevel } from '../telemetry/logger.js';
-import { shortChange } from './change-id.js';
-import { shortRevision } from './profiles-revision.js';
+import type { LogLevel } from '../telemetry/logger.ts';
+import { shortChange } from './change-id.ts';
+import { shortRevision } from './profiles-revision.ts';
 
 export interface EventRule<Event = never> {
   /** The level of the event's log line. Without a level and a message, there is no line. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { newBootId, newRunId, parseBootId, parseIdentity, parseRunId } from './identity.js';
+import { newBootId, newRunId, parseBootId, parseIdentity, parseRunId } from './identity.ts';
 
 describe('an identity', () => {
   it('is converted to lower case', () => {

@@ -1,8 +1,8 @@
 // Defines what a configured node has on its disk. installation.proto documents the properties.
 
-import type { EarlierAttributes } from './attribute-resets.js';
-import type { FileOrigins } from './file-rules.js';
-import type { RunId } from './identity.js';
+import type { EarlierAttributes } from './attribute-resets.ts';
+import type { FileOrigins } from './file-rules.ts';
+import type { RunId } from './identity.ts';
 
 export const credentialKinds = [
   'SERVER_TOKEN',

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { matchesNamePattern, namePatternProblem } from './name-pattern.js';
+import { matchesNamePattern, namePatternProblem } from './name-pattern.ts';
 
 it.each([
   ['n1.example.net', 'N1.Example.net', true],

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkNodeFiles, maxFiles, maxFilesBytes, type NodeFile } from './node-files.js';
+import { checkNodeFiles, maxFiles, maxFilesBytes, type NodeFile } from './node-files.ts';
 
 function file(changes: Partial<NodeFile> = {}): NodeFile {
   return {

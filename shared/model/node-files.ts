@@ -2,7 +2,7 @@
 // both apply to them.
 
 import { posix } from 'node:path';
-import { secretNamePattern } from './secret-name.js';
+import { secretNamePattern } from './secret-name.ts';
 
 /** A regular file to install on a node. */
 export interface NodeFile {

@@ -1,7 +1,7 @@
 // Defines the payload of the Configure call, for both the provisioner and the agent.
 
-import type { CredentialList } from './installation.js';
-import type { NodeDirectory, NodeFile, SecretUse } from './node-files.js';
+import type { CredentialList } from './installation.ts';
+import type { NodeDirectory, NodeFile, SecretUse } from './node-files.ts';
 
 /** Everything that a node needs to leave provisioning mode. Absent strings are empty. An older provisioner omits the optional fields. */
 export interface Payload {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { AddressError, formatHostPort, parseHostPort, parseIp, unmapIp } from './addresses.js';
+import { AddressError, formatHostPort, parseHostPort, parseIp, unmapIp } from './addresses.ts';
 
 test.each([
   ['0.0.0.0:7410', '0.0.0.0', 7410],

@@ -2,7 +2,7 @@
 
 import { isIP } from 'node:net';
 import ipaddr from 'ipaddr.js';
-import { quote } from '../text.js';
+import { quote } from '../text.ts';
 
 /** An invalid address. The message can be shown to users. */
 export class AddressError extends Error {

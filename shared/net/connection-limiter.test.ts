@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { ConnectionLimiter } from './connection-limiter.js';
+import { ConnectionLimiter } from './connection-limiter.ts';
 
 class FakeSocket extends EventEmitter {
   readonly remoteAddress: string;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { AddressError } from './addresses.js';
-import { type Cidr, dialRefusal, type Lookup, parseCidr, resolveDialable } from './dial-policy.js';
+import { AddressError } from './addresses.ts';
+import { type Cidr, dialRefusal, type Lookup, parseCidr, resolveDialable } from './dial-policy.ts';
 
 const nowhere: Lookup = () => Promise.reject(new Error('ENOTFOUND'));
 

@@ -2,8 +2,8 @@
 // direct Slipway at any reachable service (SSRF).
 
 import type ipaddr from 'ipaddr.js';
-import { messageOf } from '../errors.js';
-import { AddressError, formatHostPort, type HostPort, parseHostPort, parseIp } from './addresses.js';
+import { messageOf } from '../errors.ts';
+import { AddressError, formatHostPort, type HostPort, parseHostPort, parseIp } from './addresses.ts';
 
 /** A range of IP addresses. */
 export type Cidr = readonly [address: ipaddr.IPv4 | ipaddr.IPv6, bits: number];

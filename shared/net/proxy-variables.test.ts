@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { proxyVariableFor } from './proxy-variables.js';
+import { proxyVariableFor } from './proxy-variables.ts';
 
 it.each([
   ['https://a.example.net', '', 'HTTPS_PROXY'],

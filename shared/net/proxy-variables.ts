@@ -1,6 +1,6 @@
 // Detects proxy variables that other programs would apply to a connection. Slipway does not use them.
 
-import { parseIp } from './addresses.js';
+import { parseIp } from './addresses.ts';
 
 /** Returns the variable that asks for a proxy to `url`, unless NO_PROXY excludes the host or it is local. */
 export function proxyVariableFor({ protocol, hostname }: URL, env: NodeJS.ProcessEnv): string | undefined {

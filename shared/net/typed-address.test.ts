@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { normaliseAddress } from './typed-address.js';
+import { normaliseAddress } from './typed-address.ts';
 
 test.each([
   ['host', 'host:7412'],

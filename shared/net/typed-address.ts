@@ -1,6 +1,6 @@
 // Normalises the address of a peer as people type it: without a port, or as a URL.
 
-import { AddressError, formatHostPort, isAddressRange, isIpv6, parseHostPort, parseIp } from './addresses.js';
+import { AddressError, formatHostPort, isAddressRange, isIpv6, parseHostPort, parseIp } from './addresses.ts';
 
 export const defaultPorts = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { parseCommand } from './arguments.js';
+import { parseCommand } from './arguments.ts';
 
 describe('parseCommand', () => {
   it.each([[['--config', 'a.yaml']], [['--config=a.yaml']]])(

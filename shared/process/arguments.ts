@@ -1,8 +1,8 @@
 // Parses a service's command line: --config, --version and --help.
 
 import { parseArgs } from 'node:util';
-import { messageOf } from '../errors.js';
-import { productVersion } from '../telemetry/version.js';
+import { messageOf } from '../errors.ts';
+import { productVersion } from '../telemetry/version.ts';
 
 /** The action that a command line requests. */
 export type Command =

@@ -1,8 +1,8 @@
 // The steps that the services' configuration checks share.
 
-import { ConfigError, type Problem } from '../config-error.js';
-import { type Logger, loggerTo } from '../telemetry/logger.js';
-import { findProcessProblems, type ProcessSettings } from './preflight.js';
+import { ConfigError, type Problem } from '../config-error.ts';
+import { type Logger, loggerTo } from '../telemetry/logger.ts';
+import { findProcessProblems, type ProcessSettings } from './preflight.ts';
 
 /** Closes the service's files again, and throws their problems together with all others. */
 export async function finishCheck(

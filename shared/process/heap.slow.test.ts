@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { runScript } from '../../test/support/script.js';
+import { runScript } from '../../test/support/script.ts';
 
 /** Keeps replacing 80 MB of live objects, as a service does with hosts and events, and prints the peak heap size. */
 const work = `

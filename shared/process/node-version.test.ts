@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { nodeVersionProblem, oldestNode } from './node-version.js';
+import { nodeVersionProblem, oldestNode } from './node-version.ts';
 
 test('the oldest version is the one in package.json', () => {
   expect(JSON.parse(readFileSync('package.json', 'utf8')).engines.node).toBe(`>=${oldestNode}`);

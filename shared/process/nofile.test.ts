@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { loggerTo } from '../telemetry/logger.js';
-import { openFilesLimit, warnIfFileLimitLow } from './nofile.js';
+import { loggerTo } from '../telemetry/logger.ts';
+import { openFilesLimit, warnIfFileLimitLow } from './nofile.ts';
 
 const limits = (soft: string) => `Limit                     Soft Limit           Hard Limit           Units
 Max processes             95975                95975                processes

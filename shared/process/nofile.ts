@@ -1,7 +1,7 @@
 // Checks the open file limit. Node.js has no API for it, so it is read from /proc on Linux.
 
-import { readOrEmpty } from '../files/text-file.js';
-import type { Logger } from '../telemetry/logger.js';
+import { readOrEmpty } from '../files/text-file.ts';
+import type { Logger } from '../telemetry/logger.ts';
 
 /**
  * Parses the soft limit from the content of /proc/self/limits.

@@ -1,12 +1,12 @@
 // Predicts the startup failures that all programs share: a log file that cannot be opened, and listeners that
 // cannot be bound. It does not use the configured ports, because the program may be running.
 
-import type { Problem } from '../config-error.js';
-import { messageOf } from '../errors.js';
-import { assertAppendable } from '../files/writable.js';
-import { openListener } from '../grpc/server/listener.js';
-import { type HostPort, parseHostPort } from '../net/addresses.js';
-import { silentLogger } from '../telemetry/logger.js';
+import type { Problem } from '../config-error.ts';
+import { messageOf } from '../errors.ts';
+import { assertAppendable } from '../files/writable.ts';
+import { openListener } from '../grpc/server/listener.ts';
+import { type HostPort, parseHostPort } from '../net/addresses.ts';
+import { silentLogger } from '../telemetry/logger.ts';
 
 export interface ProcessSettings {
   readonly logfile: string;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { runScript, started } from '../../test/support/script.js';
+import { runScript, started } from '../../test/support/script.ts';
 
 /** Builds a script that runs an app. `app` is the app's source code. */
 function script(app: string): string {

@@ -1,14 +1,14 @@
 // The process lifecycle: starts an app, waits for a signal, stops the app and sets the exit code.
 
-import { sleep, systemClock } from '../async/clock.js';
-import { ConfigError } from '../config-error.js';
-import { messageOf } from '../errors.js';
-import { routeLibraryLog } from '../grpc/library-log.js';
-import { AddressError } from '../net/addresses.js';
-import { ListenError } from '../net/listen-error.js';
-import type { Logger, ProcessLogger } from '../telemetry/logger.js';
-import { reloadSignals, stopSignals } from './early-signals.js';
-import { StartError } from './start-error.js';
+import { sleep, systemClock } from '../async/clock.ts';
+import { ConfigError } from '../config-error.ts';
+import { messageOf } from '../errors.ts';
+import { routeLibraryLog } from '../grpc/library-log.ts';
+import { AddressError } from '../net/addresses.ts';
+import { ListenError } from '../net/listen-error.ts';
+import type { Logger, ProcessLogger } from '../telemetry/logger.ts';
+import { reloadSignals, stopSignals } from './early-signals.ts';
+import { StartError } from './start-error.ts';
 
 /** An application that runs until it is stopped. */
 export interface App {

@@ -3,7 +3,7 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { runScript, started } from '../../test/support/script.js';
+import { runScript, started } from '../../test/support/script.ts';
 
 const folders: string[] = [];
 

@@ -1,17 +1,17 @@
 // The startup sequence that services share: parse the command line, load the configuration, open the log, run the
 // app.
 
-import type { ConfigSource, Loaded } from '../config/load.js';
-import { withVariableOrigins } from '../config/origin.js';
-import { ConfigError } from '../config-error.js';
-import { messageOf } from '../errors.js';
-import { createLogger, type Logger, type LoggerOptions, type ProcessLogger } from '../telemetry/logger.js';
-import { productVersion } from '../telemetry/version.js';
-import { useGroups } from '../tls/groups.js';
-import { parseCommand } from './arguments.js';
-import { limitHeapGrowth } from './heap.js';
-import { warnIfFileLimitLow } from './nofile.js';
-import { type App, runProcess } from './run-process.js';
+import type { ConfigSource, Loaded } from '../config/load.ts';
+import { withVariableOrigins } from '../config/origin.ts';
+import { ConfigError } from '../config-error.ts';
+import { messageOf } from '../errors.ts';
+import { createLogger, type Logger, type LoggerOptions, type ProcessLogger } from '../telemetry/logger.ts';
+import { productVersion } from '../telemetry/version.ts';
+import { useGroups } from '../tls/groups.ts';
+import { parseCommand } from './arguments.ts';
+import { limitHeapGrowth } from './heap.ts';
+import { warnIfFileLimitLow } from './nofile.ts';
+import { type App, runProcess } from './run-process.ts';
 
 /** The settings that apply to the whole process. */
 interface ProcessConfig {

@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { quoteWord, splitWords } from './shell-words.js';
+import { quoteWord, splitWords } from './shell-words.ts';
 
 test('quotes in the middle of a word belong to the word', () => {
   expect(splitWords(`a"b c"'d e'f`)).toEqual(['ab cd ef']);

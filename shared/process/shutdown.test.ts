@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { sleep } from '../async/clock.js';
-import { silentLogger } from '../telemetry/logger.js';
-import { ShutdownPhases } from './shutdown.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { sleep } from '../async/clock.ts';
+import { silentLogger } from '../telemetry/logger.ts';
+import { ShutdownPhases } from './shutdown.ts';
 
 const log = silentLogger();
 

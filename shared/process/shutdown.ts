@@ -1,8 +1,8 @@
 // Graceful shutdown as a sequence of named phases that share one grace period.
 
 import { setMaxListeners } from 'node:events';
-import { type Clock, systemClock } from '../async/clock.js';
-import type { Logger } from '../telemetry/logger.js';
+import { type Clock, systemClock } from '../async/clock.ts';
+import type { Logger } from '../telemetry/logger.ts';
 
 /** Runs one phase. After `leftMs`, shutdown continues without waiting for it. */
 export type Phase = (leftMs: number) => void | Promise<void>;

@@ -1,9 +1,9 @@
 // Renders the remedy for a refusal.
 
-import { type Advice, renderAdvice, stepsOf } from '../model/advice.js';
-import { approve, findCause } from '../model/causes.js';
-import { reportRefusals } from './reasons.js';
-import type { RefusedNode } from './recent-refusals.js';
+import { type Advice, renderAdvice, stepsOf } from '../model/advice.ts';
+import { approve, findCause } from '../model/causes.ts';
+import { reportRefusals } from './reasons.ts';
+import type { RefusedNode } from './recent-refusals.ts';
 
 export const keylessAdvice =
   'The machine has no node key, so it cannot be approved. Upgrade its agent, or give it another name';

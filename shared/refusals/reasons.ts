@@ -1,7 +1,7 @@
 // Lists the reasons for which discovery refuses a report or a connection. Run "npm run docs" after a change.
 
-import type { Advice } from '../model/advice.js';
-import { approve, type Cause, causes } from '../model/causes.js';
+import type { Advice } from '../model/advice.ts';
+import { approve, type Cause, causes } from '../model/causes.ts';
 
 const lookForClones: Advice = 'If this is frequent, look for clones of a running machine';
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { RecentRefusals } from './recent-refusals.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { RecentRefusals } from './recent-refusals.ts';
 
 const all = { identity: '', limit: 1000 };
 const node = { reason: 'TOKEN_INVALID', identity: 'n1', source: '10.0.0.1', message: 'expired' };

@@ -1,10 +1,10 @@
 // A bounded list of the nodes that a service refused in the last hour.
 
-import type { Clock } from '../async/clock.js';
-import { TtlCache } from '../async/ttl-cache.js';
-import { clip } from '../text.js';
-import type { TokenNames } from '../trust/revoked-tokens.js';
-import type { TokenRevocations } from '../trust/token-revocations.js';
+import type { Clock } from '../async/clock.ts';
+import { TtlCache } from '../async/ttl-cache.ts';
+import { clip } from '../text.ts';
+import type { TokenNames } from '../trust/revoked-tokens.ts';
+import type { TokenRevocations } from '../trust/token-revocations.ts';
 
 export interface RefusedNode {
   readonly reason: string;

@@ -4,18 +4,18 @@ import {
   type ListRefusalsRequest,
   type ListRefusalsResponse,
   RefusalServiceService,
-} from '../gen/slipway/discovery/v1/refusals.js';
-import type { Refusal as WireRefusal } from '../gen/slipway/provisioner/v1/host.js';
-import { invalidField } from '../grpc/errors.js';
-import { pageSizeOf, pageSizeProblem } from '../grpc/pages.js';
-import type { Access, AccessTable } from '../grpc/server/access.js';
-import { unary } from '../grpc/server/handler.js';
-import type { ServedService } from '../grpc/server/server.js';
-import { toTimestamp } from '../grpc/time.js';
-import { parseIdentity } from '../model/identity.js';
-import type { Logger } from '../telemetry/logger.js';
-import { refusalAdvice } from './advice.js';
-import type { Refusal, RefusalList, RefusalQuery } from './recent-refusals.js';
+} from '../gen/slipway/discovery/v1/refusals.ts';
+import type { Refusal as WireRefusal } from '../gen/slipway/provisioner/v1/host.ts';
+import { invalidField } from '../grpc/errors.ts';
+import { pageSizeOf, pageSizeProblem } from '../grpc/pages.ts';
+import type { Access, AccessTable } from '../grpc/server/access.ts';
+import { unary } from '../grpc/server/handler.ts';
+import type { ServedService } from '../grpc/server/server.ts';
+import { toTimestamp } from '../grpc/time.ts';
+import { parseIdentity } from '../model/identity.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { refusalAdvice } from './advice.ts';
+import type { Refusal, RefusalList, RefusalQuery } from './recent-refusals.ts';
 
 export interface RefusalReader {
   list(query: RefusalQuery): RefusalList | Promise<RefusalList>;

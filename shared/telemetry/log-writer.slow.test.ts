@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { mkdirSync, readFileSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { temporaryDirectory } from '../../test/support/temporary-directory.js';
-import { droppedLogLines, LogWriter, logFile } from './log-writer.js';
+import { temporaryDirectory } from '../../test/support/temporary-directory.ts';
+import { droppedLogLines, LogWriter, logFile } from './log-writer.ts';
 
 test('buffers while the reader stalls, counts what it drops, and resumes with whole lines in order', async () => {
   let isStalled = true;

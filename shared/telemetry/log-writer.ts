@@ -1,7 +1,7 @@
 // Writes log lines without ever blocking on their reader. Lines that cannot be written wait in a bounded buffer.
 
 import { closeSync, constants, openSync, statSync, writeSync } from 'node:fs';
-import { errorCode, messageOf } from '../errors.js';
+import { errorCode, messageOf } from '../errors.ts';
 
 /** A file descriptor whose writes fail with EAGAIN instead of waiting. */
 export interface LogTarget {

@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import type { Logger } from 'pino';
 import { afterEach, describe, expect, it } from 'vitest';
-import { Secret } from '../trust/secret.js';
-import { createLogger, loggerTo, prettyTo } from './logger.js';
+import { Secret } from '../trust/secret.ts';
+import { createLogger, loggerTo, prettyTo } from './logger.ts';
 
 const folders: string[] = [];
 

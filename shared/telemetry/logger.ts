@@ -3,10 +3,10 @@
 
 import { fstatSync } from 'node:fs';
 import pino from 'pino';
-import { messageOf } from '../errors.js';
-import { loadPinoPretty } from '../on-demand-libraries.js';
-import { LogWriter, logFile, standardStream } from './log-writer.js';
-import { doubleEscapeJson, printableJson } from './printable.js';
+import { messageOf } from '../errors.ts';
+import { loadPinoPretty } from '../on-demand-libraries.ts';
+import { LogWriter, logFile, standardStream } from './log-writer.ts';
+import { doubleEscapeJson, printableJson } from './printable.ts';
 
 /** `event` is a stable snake_case name that operators filter on. */
 type LogMethod = <Fields extends { readonly event: string }>(fields: Fields, message: string) => void;

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { anyValue, combinations } from './metric-labels.js';
-import { Metrics } from './metrics.js';
+import { anyValue, combinations } from './metric-labels.ts';
+import { Metrics } from './metrics.ts';
 
 function create(): Metrics {
   return new Metrics({ site: 'lab', service: 'mock-node' });

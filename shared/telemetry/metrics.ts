@@ -1,9 +1,9 @@
 // A typed wrapper around prom-client that initialises every known series to zero.
 
 import * as prometheus from 'prom-client';
-import { droppedLogLines } from './log-writer.js';
-import { combinations, type LabelSet, type Labels } from './metric-labels.js';
-import { productVersion } from './version.js';
+import { droppedLogLines } from './log-writer.ts';
+import { combinations, type LabelSet, type Labels } from './metric-labels.ts';
+import { productVersion } from './version.ts';
 
 export interface Counter {
   inc(by?: number): void;

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { afterEach, describe, expect, it } from 'vitest';
-import { silentLogger } from './logger.js';
-import { Metrics } from './metrics.js';
-import { type Monitor, type Readiness, startMonitor } from './monitor.js';
+import { silentLogger } from './logger.ts';
+import { Metrics } from './metrics.ts';
+import { type Monitor, type Readiness, startMonitor } from './monitor.ts';
 
 const open: Monitor[] = [];
 

@@ -2,11 +2,11 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { Socket } from 'node:net';
-import { formatHostPort } from '../net/addresses.js';
-import { ConnectionLimiter } from '../net/connection-limiter.js';
-import { listenError } from '../net/listen-error.js';
-import type { Logger } from './logger.js';
-import type { Metrics } from './metrics.js';
+import { formatHostPort } from '../net/addresses.ts';
+import { ConnectionLimiter } from '../net/connection-limiter.ts';
+import { listenError } from '../net/listen-error.ts';
+import type { Logger } from './logger.ts';
+import type { Metrics } from './metrics.ts';
 
 /** Readiness, with human-readable text: `why` the service is not ready, or a `warning` if it is ready but degraded. */
 export type Readiness =

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { doubleEscapeJson, printable, printableJson } from './printable.js';
+import { doubleEscapeJson, printable, printableJson } from './printable.ts';
 
 /** ESC, single-character CSI, DEL, a line feed, a right-to-left override, a line separator and a tag character. */
 const controls = '\u001b[31m\u009b2J\u007f\n\u202e\u2028\u{e0041}';

@@ -1,6 +1,6 @@
 // A rate-limited warning: logs the first occurrence immediately, then at most once a minute with a count.
 
-import type { Clock } from '../async/clock.js';
+import type { Clock } from '../async/clock.ts';
 
 const intervalMs = 60_000;
 

@@ -1,7 +1,7 @@
 // Selects the CA that a new provisioning token pins.
 
 import type { X509Certificate } from 'node:crypto';
-import { hasKeyOf, latestFirst, servicePath } from './certificate-chain.js';
+import { hasKeyOf, latestFirst, servicePath } from './certificate-chain.ts';
 
 /**
  * Returns the only trusted CA or, while a CA is being replaced, the one that issued the service's certificate.

@@ -1,13 +1,13 @@
 // Watches the `ca_statements` file, and selects the statements that are safe to send.
 
-import type { Clock } from '../async/clock.js';
-import { ConfigError } from '../config-error.js';
-import { messageOf } from '../errors.js';
-import { WatchedFiles } from '../files/watched-files.js';
-import type { Logger } from '../telemetry/logger.js';
-import { type CaStatement, keysOf, parseStatements } from '../trust/ca-statement.js';
-import { parseCertificates } from './certificate-chain.js';
-import type { TlsMaterial } from './tls-material.js';
+import type { Clock } from '../async/clock.ts';
+import { ConfigError } from '../config-error.ts';
+import { messageOf } from '../errors.ts';
+import { WatchedFiles } from '../files/watched-files.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import { type CaStatement, keysOf, parseStatements } from '../trust/ca-statement.ts';
+import { parseCertificates } from './certificate-chain.ts';
+import type { TlsMaterial } from './tls-material.ts';
 
 export type StatementFile = WatchedFiles<readonly CaStatement[]>;
 

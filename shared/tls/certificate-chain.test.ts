@@ -5,8 +5,8 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../../test/support/certificates.js';
-import { buildCertificatePath, containsAuthority, servicePath } from './certificate-chain.js';
+} from '../../test/support/certificates.ts';
+import { buildCertificatePath, containsAuthority, servicePath } from './certificate-chain.ts';
 
 let ca: TestCertificate;
 let leaf: X509Certificate;

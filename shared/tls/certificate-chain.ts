@@ -1,8 +1,8 @@
 // Builds and selects issuer chains. Only OpenSSL's verification grants access.
 
 import { hash, X509Certificate } from 'node:crypto';
-import { ignoreErrors } from '../errors.js';
-import { isSameKey } from '../trust/same-key.js';
+import { ignoreErrors } from '../errors.ts';
+import { isSameKey } from '../trust/same-key.ts';
 
 type Path = readonly X509Certificate[];
 

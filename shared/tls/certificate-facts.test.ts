@@ -3,9 +3,9 @@ import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
 import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { makeCertificate, type TestCertificateOptions } from '../../test/support/certificates.js';
-import { type Extension, SubjectAlternativeNameExtension } from '../trust/x509.js';
-import { readCertificate } from './certificate-facts.js';
+import { makeCertificate, type TestCertificateOptions } from '../../test/support/certificates.ts';
+import { type Extension, SubjectAlternativeNameExtension } from '../trust/x509.ts';
+import { readCertificate } from './certificate-facts.ts';
 
 async function expectRoundTrip(options: TestCertificateOptions) {
   const { uris = [], dns = [], usages = [] } = options;

@@ -1,7 +1,7 @@
 // Extracts the validity period, subject alternative names and extended key usages from a certificate.
 
 import { X509Certificate } from 'node:crypto';
-import type { AlternativeName } from './roles.js';
+import type { AlternativeName } from './roles.ts';
 
 export type Usage = 'serverAuth' | 'clientAuth';
 

@@ -1,7 +1,7 @@
 import { webcrypto } from 'node:crypto';
 import { expect, it } from 'vitest';
-import { X509CertificateGenerator } from '../trust/x509.js';
-import { certificateValidities, expiryWarnings } from './expiry.js';
+import { X509CertificateGenerator } from '../trust/x509.ts';
+import { certificateValidities, expiryWarnings } from './expiry.ts';
 
 const dayMs = 86_400_000;
 

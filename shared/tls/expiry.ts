@@ -1,8 +1,8 @@
 // Rates how close certificates and tokens are to their expiry.
 
-import { memoizeLast } from '../memoize-last.js';
-import { parseCertificates } from './certificate-chain.js';
-import type { TlsMaterial } from './tls-material.js';
+import { memoizeLast } from '../memoize-last.ts';
+import { parseCertificates } from './certificate-chain.ts';
+import type { TlsMaterial } from './tls-material.ts';
 
 /** Times are Unix milliseconds. */
 export interface Validity {

@@ -8,8 +8,8 @@ import {
   type PeerCertificate,
   type TLSSocket,
 } from 'node:tls';
-import type { Clock } from '../async/clock.js';
-import { isError } from '../errors.js';
+import type { Clock } from '../async/clock.ts';
+import { isError } from '../errors.ts';
 
 /** The minimum TLS version for all connections. */
 export const minVersion = 'TLSv1.3';

@@ -3,9 +3,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { TLSSocket } from 'node:tls';
-import type { Clock, Timer } from '../async/clock.js';
-import { certificatePaths, containsAuthority, expiryOf, parseCertificates } from './certificate-chain.js';
-import { presentedChain } from './handshake.js';
+import type { Clock, Timer } from '../async/clock.ts';
+import { certificatePaths, containsAuthority, expiryOf, parseCertificates } from './certificate-chain.ts';
+import { presentedChain } from './handshake.ts';
 
 export interface PeerMonitorOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 // Holds the client keys that a service refuses. A holder can alter a certificate's hash, but not that of its key.
 
-import type { RevocationList, RevokedTokens } from '../trust/revoked-tokens.js';
+import type { RevocationList, RevokedTokens } from '../trust/revoked-tokens.ts';
 
 export class RevokedKeys {
   /** The keys that were revoked through the API. None is ever removed. */

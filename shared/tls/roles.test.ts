@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { type AlternativeName, compileRoles, defaultRolePatterns, type RolePatterns } from './roles.js';
+import { type AlternativeName, compileRoles, defaultRolePatterns, type RolePatterns } from './roles.ts';
 
 const none: RolePatterns = { viewer: [], operator: [], provisioner: [] };
 

@@ -1,8 +1,8 @@
 // Maps a certificate's subject alternative names (SANs) to roles.
 
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '../errors.js';
-import { loadRe2 } from '../on-demand-libraries.js';
+import { messageOf } from '../errors.ts';
+import { loadRe2 } from '../on-demand-libraries.ts';
 
 /**
  * A viewer can watch and list. An operator can also use control commands. An admin is an operator who can also change

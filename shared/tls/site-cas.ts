@@ -1,8 +1,8 @@
 // Summarises the site CAs that a service has loaded, for the checks of a rotation.
 
-import { type CaStatement, keysOf } from '../trust/ca-statement.js';
-import { parseCertificates } from './certificate-chain.js';
-import type { TlsMaterial } from './tls-material.js';
+import { type CaStatement, keysOf } from '../trust/ca-statement.ts';
+import { parseCertificates } from './certificate-chain.ts';
+import type { TlsMaterial } from './tls-material.ts';
 
 /** Each CA is the hex SHA-256 of its SPKI. */
 export interface SiteCas {

@@ -3,8 +3,8 @@
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoreErrors } from '../errors.js';
-import { maxFileBytes, readTextFile } from '../files/text-file.js';
+import { ignoreErrors } from '../errors.ts';
+import { maxFileBytes, readTextFile } from '../files/text-file.ts';
 
 /** The distributions' CA bundles, in the order in which Go's crypto/x509 tries them. */
 export const systemCaBundles: readonly string[] = [

@@ -1,6 +1,6 @@
 // Defines the TLS settings that all services share.
 
-import type { RolePatterns } from './roles.js';
+import type { RolePatterns } from './roles.ts';
 
 /** The parsed `tls` settings. The schema is in shared/config/tls-settings.ts. */
 export interface TlsConfig {

@@ -9,13 +9,13 @@ import {
   makeCertificate,
   type TestCertificate,
   type TestCertificateOptions,
-} from '../../test/support/certificates.js';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { encodings } from '../../test/support/text-encodings.js';
-import { TlsFolder } from '../../test/support/tls-folder.js';
-import { ConfigError } from '../config-error.js';
-import { loggerTo } from '../telemetry/logger.js';
-import { TlsFiles } from './tls-files.js';
+} from '../../test/support/certificates.ts';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { encodings } from '../../test/support/text-encodings.ts';
+import { TlsFolder } from '../../test/support/tls-folder.ts';
+import { ConfigError } from '../config-error.ts';
+import { loggerTo } from '../telemetry/logger.ts';
+import { TlsFiles } from './tls-files.ts';
 
 let ca: TestCertificate;
 let other: TestCertificate;

@@ -1,18 +1,18 @@
 // Loads a service's certificate, key and CA, and reloads them when they change without dropping connections.
 
 import { X509Certificate } from 'node:crypto';
-import type { Clock } from '../async/clock.js';
-import { ConfigError, type Problem } from '../config-error.js';
-import { messageOf } from '../errors.js';
-import { FilePoller, type PollTrigger } from '../files/file-poller.js';
-import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
-import { warnIfWorldReadable } from '../files/world-readable.js';
-import type { Logger } from '../telemetry/logger.js';
-import type { Usage } from './certificate-facts.js';
-import { expiryWarnings, tlsValidities } from './expiry.js';
-import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts } from './tls-material.js';
+import type { Clock } from '../async/clock.ts';
+import { ConfigError, type Problem } from '../config-error.ts';
+import { messageOf } from '../errors.ts';
+import { FilePoller, type PollTrigger } from '../files/file-poller.ts';
+import { maxFileBytes, readTextFileAsync } from '../files/text-file.ts';
+import { warnIfWorldReadable } from '../files/world-readable.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import type { Usage } from './certificate-facts.ts';
+import { expiryWarnings, tlsValidities } from './expiry.ts';
+import { checkTlsTexts, problemOf, type TlsMaterial, type TlsText, type TlsTexts } from './tls-material.ts';
 
-export type { TlsMaterial } from './tls-material.js';
+export type { TlsMaterial } from './tls-material.ts';
 
 /** Paths of PEM files. */
 export interface TlsPaths {

@@ -3,18 +3,18 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { createSecureContext } from 'node:tls';
-import type { Problem } from '../config-error.js';
-import { ConfigError } from '../config-error.js';
-import { isError, messageOf } from '../errors.js';
+import type { Problem } from '../config-error.ts';
+import { ConfigError } from '../config-error.ts';
+import { isError, messageOf } from '../errors.ts';
 import {
   containsAuthority,
   hasKeyOf,
   isSelfSigned,
   pemCertificates,
   servicePath,
-} from './certificate-chain.js';
-import { readCertificate, type Usage } from './certificate-facts.js';
-import { minVersion } from './handshake.js';
+} from './certificate-chain.ts';
+import { readCertificate, type Usage } from './certificate-facts.ts';
+import { minVersion } from './handshake.ts';
 
 /** The validated contents of the TLS files. */
 export interface TlsMaterial {

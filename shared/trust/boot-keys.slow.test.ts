@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { BootKeyCache } from './boot-keys.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { BootKeyCache } from './boot-keys.ts';
 
 const { publicKey: key } = generateKeyPairSync('ed25519');
 

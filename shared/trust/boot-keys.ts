@@ -2,8 +2,8 @@
 // long as verifying a signature.
 
 import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
-import type { Clock } from '../async/clock.js';
-import { TtlCache } from '../async/ttl-cache.js';
+import type { Clock } from '../async/clock.ts';
+import { TtlCache } from '../async/ttl-cache.ts';
 
 /** Matches the lease of nodes with the longest report interval. */
 const ttlMs = 1_800_000;

@@ -1,8 +1,8 @@
 // The hashes with which a provisioning token pins the site's CA.
 
 import { createHash, type X509Certificate } from 'node:crypto';
-import { ignoreErrors } from '../errors.js';
-import { certificateSha256 } from './report-envelope.js';
+import { ignoreErrors } from '../errors.ts';
+import { certificateSha256 } from './report-envelope.ts';
 
 /** Both hashes are in lower-case hex. */
 export interface CaPin {

@@ -1,8 +1,8 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { newCa, statement } from '../../test/support/ca-statements.js';
-import { makeCertificate } from '../../test/support/certificates.js';
-import { formatStatements, isSignedBy, parseStatements, signStatement } from './ca-statement.js';
+import { newCa, statement } from '../../test/support/ca-statements.ts';
+import { makeCertificate } from '../../test/support/certificates.ts';
+import { formatStatements, isSignedBy, parseStatements, signStatement } from './ca-statement.ts';
 
 const [a, b, c] = await Promise.all([newCa('a'), newCa('b', { key: 'RSA' }), newCa('c', { key: 'ED25519' })]);
 const [add, drop] = [statement(1, a, a, b), statement(2, b, b)];

@@ -3,8 +3,8 @@
 
 import { type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { messageOf } from '../errors.js';
-import { keySha256 } from './ca-pin.js';
+import { messageOf } from '../errors.ts';
+import { keySha256 } from './ca-pin.ts';
 
 export interface CaStatement {
   /** Higher than that of every earlier statement. */

@@ -8,11 +8,11 @@ import {
   publicOf,
   seeds,
   signatureBy,
-} from '../../test/support/organization.js';
-import { newKsuid } from './ksuid.js';
-import { verifyServerToken } from './server-token.js';
-import { parseSigningKey, signToken } from './signing-key.js';
-import { parseVerificationKey } from './verification-key.js';
+} from '../../test/support/organization.ts';
+import { newKsuid } from './ksuid.ts';
+import { verifyServerToken } from './server-token.ts';
+import { parseSigningKey, signToken } from './signing-key.ts';
+import { parseVerificationKey } from './verification-key.ts';
 
 const key = parseVerificationKey(publicOf(seeds.organization));
 

@@ -3,12 +3,12 @@
 // in hex and joined by a dot. A chained token also has `issexp`, which is the expiry of its issuer's token.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
-import { type Claims, formatUnixTime, textClaim, timeClaim } from './claims.js';
-import { decodeHex } from './hex.js';
-import { ksuidTime } from './ksuid.js';
-import { publicKeyFromRaw } from './raw-keys.js';
-import { TrustError } from './trust-error.js';
-import type { VerificationKey } from './verification-key.js';
+import { type Claims, formatUnixTime, textClaim, timeClaim } from './claims.ts';
+import { decodeHex } from './hex.ts';
+import { ksuidTime } from './ksuid.ts';
+import { publicKeyFromRaw } from './raw-keys.ts';
+import { TrustError } from './trust-error.ts';
+import type { VerificationKey } from './verification-key.ts';
 
 /** The `iss` prefix of a token signed by the organisation. The organisation's key follows it. */
 export const organizationPrefix = 'I-';

@@ -1,8 +1,8 @@
 import { generateKeyPairSync, sign } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type ChallengeInput, signChallenge, verifyChallenge } from './challenge.js';
-import { rawPublicKey } from './raw-keys.js';
+import { type ChallengeInput, signChallenge, verifyChallenge } from './challenge.ts';
+import { rawPublicKey } from './raw-keys.ts';
 
 const { privateKey } = generateKeyPairSync('ed25519');
 const publicKey = rawPublicKey(privateKey);

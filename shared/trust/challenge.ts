@@ -2,7 +2,7 @@
 // identity, run ID and nonce, so it cannot be replayed.
 
 import { type KeyObject, sign, verify } from 'node:crypto';
-import { publicKeyFromRaw } from './raw-keys.js';
+import { publicKeyFromRaw } from './raw-keys.ts';
 
 export interface ChallengeInput {
   readonly identity: string;

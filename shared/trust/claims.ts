@@ -1,6 +1,6 @@
 // Reads typed token claims with Choria's rules: a claim of the wrong type is rejected, and null means absent.
 
-import { TrustError } from './trust-error.js';
+import { TrustError } from './trust-error.ts';
 
 export type Claims = ReadonlyMap<string, unknown>;
 

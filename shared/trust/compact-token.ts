@@ -1,8 +1,8 @@
 // Decodes tokens in JWS compact form (RFC 7515) and verifies their signatures.
 
 import { compactVerify, errors } from 'jose';
-import { TrustError } from './trust-error.js';
-import type { VerificationKey } from './verification-key.js';
+import { TrustError } from './trust-error.ts';
+import type { VerificationKey } from './verification-key.ts';
 
 /** A decoded token. Its contents are untrusted until the signature is verified. */
 export interface DecodedToken {

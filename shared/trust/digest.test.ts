@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { ConfigureRequest } from '../gen/slipway/node/v1/node.js';
-import { configurationDigest } from './digest.js';
+import { ConfigureRequest } from '../gen/slipway/node/v1/node.ts';
+import { configurationDigest } from './digest.ts';
 
 const request: ConfigureRequest = {
   configurationJson: '{"a":"ü"}',

@@ -2,7 +2,7 @@
 // compare the results.
 
 import { createHash, type Hash } from 'node:crypto';
-import type { ConfigureRequest, Directory, File } from '../gen/slipway/node/v1/node.js';
+import type { ConfigureRequest, Directory, File } from '../gen/slipway/node/v1/node.ts';
 
 /**
  * Returns the SHA-256 of the request, as specified on ConfigureRequest in node.proto.

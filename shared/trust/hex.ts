@@ -1,6 +1,6 @@
 // Strict hex decoding. The Node.js decoder silently stops at the first invalid digit.
 
-import { TrustError } from './trust-error.js';
+import { TrustError } from './trust-error.ts';
 
 /**
  * @param length the required number of bytes

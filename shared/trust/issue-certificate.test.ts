@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { beforeAll, expect, test } from 'vitest';
-import { type IssuedCertificate, issueCertificate } from './issue-certificate.js';
+import { type IssuedCertificate, issueCertificate } from './issue-certificate.ts';
 
 const lifetime = { notBefore: new Date('2026-01-01'), notAfter: new Date('2055-02-01') };
 let ca: IssuedCertificate;

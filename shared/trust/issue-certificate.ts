@@ -15,7 +15,7 @@ import {
   SubjectKeyIdentifierExtension,
   X509Certificate,
   X509CertificateGenerator,
-} from './x509.js';
+} from './x509.ts';
 
 export interface NewCertificate {
   readonly commonName: string;

@@ -1,6 +1,6 @@
 // Defines the audience and the limits of the JWT with which a machine joins a site.
 
-import type { KeyFingerprint } from './node-key.js';
+import type { KeyFingerprint } from './node-key.ts';
 
 /** The JWT that a machine presents to join. @limit join The JWT is rejected. */
 export const maxJoinJwtBytes = 16 * 1024;

@@ -1,9 +1,9 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { decryptKey, encryptKey, newX25519Pair, sharedSecret } from './key-transfer.js';
-import { Secret } from './secret.js';
-import { TrustError } from './trust-error.js';
+import { decryptKey, encryptKey, newX25519Pair, sharedSecret } from './key-transfer.ts';
+import { Secret } from './secret.ts';
+import { TrustError } from './trust-error.ts';
 
 const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
 const plain = privateKey.export({ type: 'pkcs1', format: 'pem' }).toString();

@@ -2,10 +2,10 @@
 // as the passphrase.
 
 import { createPrivateKey, diffieHellman, generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { type PemBlock, pemBlocks } from './pem.js';
-import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
-import { Secret } from './secret.js';
-import { TrustError } from './trust-error.js';
+import { type PemBlock, pemBlocks } from './pem.ts';
+import { publicKeyFromRaw, rawPublicKey } from './raw-keys.ts';
+import { Secret } from './secret.ts';
+import { TrustError } from './trust-error.ts';
 
 export interface X25519Pair {
   readonly privateKey: KeyObject;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { ksuidTime, newKsuid } from './ksuid.js';
+import { ksuidTime, newKsuid } from './ksuid.ts';
 
 test.each([
   [1_400_000_000, '000005Dw8mHX2wYZfADG6WaEB0l'],

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { SiteKeys } from '../../test/support/site-keys.js';
-import { readProvisioningToken } from './provisioning-token.js';
+import { SiteKeys } from '../../test/support/site-keys.ts';
+import { readProvisioningToken } from './provisioning-token.ts';
 
 const keys = new SiteKeys();
 const now = 1_900_000_000;

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { newX25519Pair, sharedSecret } from './key-transfer.js';
-import { isLowOrder } from './low-order.js';
+import { newX25519Pair, sharedSecret } from './key-transfer.ts';
+import { isLowOrder } from './low-order.ts';
 
 const p = (1n << 255n) - 19n;
 

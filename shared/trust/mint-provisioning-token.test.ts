@@ -1,11 +1,11 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { publicOf, seeds } from '../../test/support/organization.js';
-import { mintProvisioningToken, type NewProvisioningToken } from './mint-provisioning-token.js';
-import { verifyProvisioningToken } from './provisioning-token.js';
-import { Secret } from './secret.js';
-import { parseSigningKey } from './signing-key.js';
-import { parseVerificationKey } from './verification-key.js';
+import { publicOf, seeds } from '../../test/support/organization.ts';
+import { mintProvisioningToken, type NewProvisioningToken } from './mint-provisioning-token.ts';
+import { verifyProvisioningToken } from './provisioning-token.ts';
+import { Secret } from './secret.ts';
+import { parseSigningKey } from './signing-key.ts';
+import { parseVerificationKey } from './verification-key.ts';
 
 const now = 1_796_000_000;
 const signer = parseSigningKey(seeds.organization);

@@ -1,11 +1,11 @@
 // Mints provisioning tokens. Supports all of Choria's claims and writes them in Choria's order.
 
-import type { pinOf } from './ca-pin.js';
-import { backdatedSeconds } from './claims.js';
-import { newKsuid } from './ksuid.js';
-import { enrolmentPurpose, joinPurpose, provisioningPurpose } from './provisioning-token.js';
-import type { Secret } from './secret.js';
-import { type SigningKey, signToken } from './signing-key.js';
+import type { pinOf } from './ca-pin.ts';
+import { backdatedSeconds } from './claims.ts';
+import { newKsuid } from './ksuid.ts';
+import { enrolmentPurpose, joinPurpose, provisioningPurpose } from './provisioning-token.ts';
+import type { Secret } from './secret.ts';
+import { type SigningKey, signToken } from './signing-key.ts';
 
 /** The contents of a new token. Optional fields without a default are omitted from the token if unset. */
 export interface NewProvisioningToken {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { keyFingerprint, parseFingerprint, proveNodeKey, verifyNodeKey } from './node-key.js';
-import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
+import { keyFingerprint, parseFingerprint, proveNodeKey, verifyNodeKey } from './node-key.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.ts';
 
 /** The first key of RFC 8032, section 7.1, and what `ssh-keygen -l` prints for it. */
 const key = ed25519KeyFromSeed(

@@ -1,8 +1,8 @@
 // Signs and verifies the proof that a boot belongs to a node key, and computes the key's fingerprint.
 
 import { createHash, type KeyObject, sign, verify } from 'node:crypto';
-import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
-import { TrustError } from './trust-error.js';
+import { publicKeyFromRaw, rawPublicKey } from './raw-keys.ts';
+import { TrustError } from './trust-error.ts';
 
 /** Identifies a node key, as `ssh-keygen -l` would: "SHA256:" and 43 characters of base64. */
 export type KeyFingerprint = string & { readonly __brand: 'KeyFingerprint' };

@@ -1,6 +1,6 @@
 // Splits text into PEM blocks (RFC 7468) without decoding them.
 
-import { TrustError } from './trust-error.js';
+import { TrustError } from './trust-error.ts';
 
 export interface PemBlock {
   /** The label after BEGIN. */

@@ -1,6 +1,6 @@
 import { createHmac } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { type ProofInput, proof, verifyProof } from './proof.js';
+import { type ProofInput, proof, verifyProof } from './proof.ts';
 
 const input: ProofInput = {
   secret: 's3cret',

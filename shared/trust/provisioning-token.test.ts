@@ -1,16 +1,16 @@
 import { createHmac, createPublicKey, generateKeyPairSync, sign } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { faultOf as faultOfAttempt } from '../../test/support/organization.js';
+import { faultOf as faultOfAttempt } from '../../test/support/organization.ts';
 import {
   type ProvisioningClaims,
   readProvisioningToken,
   verifyProvisioningToken,
-} from './provisioning-token.js';
-import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
-import { parseSigningKey, signToken } from './signing-key.js';
-import { TrustError } from './trust-error.js';
-import { parseVerificationKey } from './verification-key.js';
+} from './provisioning-token.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.ts';
+import { parseSigningKey, signToken } from './signing-key.ts';
+import { TrustError } from './trust-error.ts';
+import { parseVerificationKey } from './verification-key.ts';
 
 const now = 1_796_000_000;
 const seed = '01'.repeat(32);

@@ -1,7 +1,7 @@
 // Reads and verifies provisioning tokens, which nodes boot with.
 
 import { createHash } from 'node:crypto';
-import { matchesNamePattern, namePatternProblem } from '../model/name-pattern.js';
+import { matchesNamePattern, namePatternProblem } from '../model/name-pattern.ts';
 import {
   audienceClaim,
   type Claims,
@@ -10,12 +10,12 @@ import {
   objectClaim,
   textClaim,
   timeClaim,
-} from './claims.js';
-import { type DecodedToken, decodeToken, signedPart, verifySignature } from './compact-token.js';
-import { joinRuleNamePattern, joinRuleNameRule } from './join.js';
-import { Secret } from './secret.js';
-import { TrustError } from './trust-error.js';
-import type { VerificationKey } from './verification-key.js';
+} from './claims.ts';
+import { type DecodedToken, decodeToken, signedPart, verifySignature } from './compact-token.ts';
+import { joinRuleNamePattern, joinRuleNameRule } from './join.ts';
+import { Secret } from './secret.ts';
+import { TrustError } from './trust-error.ts';
+import type { VerificationKey } from './verification-key.ts';
 
 export interface ProvisioningClaims {
   /**

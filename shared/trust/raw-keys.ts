@@ -1,7 +1,7 @@
 // Converts between raw 32-byte Curve25519 keys, as used in tokens and RPCs, and node:crypto key objects.
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
-import { TrustError } from './trust-error.js';
+import { TrustError } from './trust-error.ts';
 
 type Curve = 'ed25519' | 'x25519';
 

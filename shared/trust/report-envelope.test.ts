@@ -7,12 +7,12 @@ import {
 } from 'node:crypto';
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { BootKeyCache } from './boot-keys.js';
-import { issueCertificate } from './issue-certificate.js';
-import { certificateSha256, signReport, verifyReport } from './report-envelope.js';
-import { TrustError } from './trust-error.js';
-import { X509CertificateGenerator } from './x509.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { BootKeyCache } from './boot-keys.ts';
+import { issueCertificate } from './issue-certificate.ts';
+import { certificateSha256, signReport, verifyReport } from './report-envelope.ts';
+import { TrustError } from './trust-error.ts';
+import { X509CertificateGenerator } from './x509.ts';
 
 const lifetime = { notBefore: new Date('2026-01-01'), notAfter: new Date('2026-02-01') };
 const report = Buffer.from('a report');

@@ -1,8 +1,8 @@
 // Signs and verifies node reports. Each report is signed with the boot key, which binds it to one boot.
 
 import { createHash, type KeyObject, sign, verify, X509Certificate } from 'node:crypto';
-import type { BootKeyCache } from './boot-keys.js';
-import { TrustError } from './trust-error.js';
+import type { BootKeyCache } from './boot-keys.ts';
+import { TrustError } from './trust-error.ts';
 
 const signaturePrefix = Buffer.from('slipway/v1/report\n');
 const streamPrefix = Buffer.from('slipway/v1/call-home\n');

@@ -1,13 +1,13 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { testFolder } from '../../test/support/fakes/fake-terminal.js';
-import { SiteKeys } from '../../test/support/site-keys.js';
-import { encodings } from '../../test/support/text-encodings.js';
-import { loggerTo, silentLogger } from '../telemetry/logger.js';
-import { readProvisioningToken } from './provisioning-token.js';
-import { RevokedTokens } from './revoked-tokens.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { testFolder } from '../../test/support/fakes/fake-terminal.ts';
+import { SiteKeys } from '../../test/support/site-keys.ts';
+import { encodings } from '../../test/support/text-encodings.ts';
+import { loggerTo, silentLogger } from '../telemetry/logger.ts';
+import { readProvisioningToken } from './provisioning-token.ts';
+import { RevokedTokens } from './revoked-tokens.ts';
 
 const token = { fingerprint: 'ab'.repeat(32), id: '' };
 const entry = `sha256:${token.fingerprint}\n`;

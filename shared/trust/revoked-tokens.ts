@@ -1,14 +1,14 @@
 // Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
 
 import { lstat, stat } from 'node:fs/promises';
-import type { Clock } from '../async/clock.js';
-import { ConfigError } from '../config-error.js';
-import { errorCode, messageOf } from '../errors.js';
-import { FilePoller } from '../files/file-poller.js';
-import { versionOf } from '../files/file-version.js';
-import { readTextFileAsync, TextFileError } from '../files/text-file.js';
-import type { Logger } from '../telemetry/logger.js';
-import type { ProvisioningClaims } from './provisioning-token.js';
+import type { Clock } from '../async/clock.ts';
+import { ConfigError } from '../config-error.ts';
+import { errorCode, messageOf } from '../errors.ts';
+import { FilePoller } from '../files/file-poller.ts';
+import { versionOf } from '../files/file-version.ts';
+import { readTextFileAsync, TextFileError } from '../files/text-file.ts';
+import type { Logger } from '../telemetry/logger.ts';
+import type { ProvisioningClaims } from './provisioning-token.ts';
 
 /** The file is unreadable or invalid. The message never quotes it, because a line may be a pasted token. */
 export class RevocationListError extends Error {

@@ -1,6 +1,6 @@
 import { format, inspect } from 'node:util';
 import { describe, expect, it } from 'vitest';
-import { Secret } from './secret.js';
+import { Secret } from './secret.ts';
 
 describe('Secret', () => {
   const secret = new Secret('s3cret');

@@ -1,12 +1,12 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/support/organization.js';
-import { newKsuid } from './ksuid.js';
-import { ed25519KeyFromSeed } from './raw-keys.js';
-import { createServerTokenIssuer, type ServerTokenClaims, verifyServerToken } from './server-token.js';
-import { parseSigningKey, signToken } from './signing-key.js';
-import { parseVerificationKey } from './verification-key.js';
+import { faultOf, issuedAt, publicOf, seeds, signingToken } from '../../test/support/organization.ts';
+import { newKsuid } from './ksuid.ts';
+import { ed25519KeyFromSeed } from './raw-keys.ts';
+import { createServerTokenIssuer, type ServerTokenClaims, verifyServerToken } from './server-token.ts';
+import { parseSigningKey, signToken } from './signing-key.ts';
+import { parseVerificationKey } from './verification-key.ts';
 
 const key = parseVerificationKey(publicOf(seeds.organization));
 const claims: ServerTokenClaims = {

@@ -1,6 +1,6 @@
 // Mints and verifies server tokens, with which provisioned nodes authenticate.
 
-import { chainClaims, chainPrefix, verifyChain } from './chain.js';
+import { chainClaims, chainPrefix, verifyChain } from './chain.ts';
 import {
   audienceClaim,
   backdatedSeconds,
@@ -11,13 +11,13 @@ import {
   textClaim,
   textsClaim,
   timeClaim,
-} from './claims.js';
-import { decodeToken, verifySignature } from './compact-token.js';
-import { newKsuid } from './ksuid.js';
-import { parseSigningKey, type SigningKey, signToken } from './signing-key.js';
-import { readSigningToken, type SigningToken } from './signing-token.js';
-import { TrustError } from './trust-error.js';
-import type { VerificationKey } from './verification-key.js';
+} from './claims.ts';
+import { decodeToken, verifySignature } from './compact-token.ts';
+import { newKsuid } from './ksuid.ts';
+import { parseSigningKey, type SigningKey, signToken } from './signing-key.ts';
+import { readSigningToken, type SigningToken } from './signing-token.ts';
+import { TrustError } from './trust-error.ts';
+import type { VerificationKey } from './verification-key.ts';
 
 export interface ServerPermissions {
   readonly submission?: boolean;

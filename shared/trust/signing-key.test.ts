@@ -1,7 +1,7 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { CompactSign } from 'jose';
 import { expect, test } from 'vitest';
-import { parseSigningKey, signToken } from './signing-key.js';
+import { parseSigningKey, signToken } from './signing-key.ts';
 
 function pemOf(privateKey: KeyObject): string {
   return privateKey.export({ type: 'pkcs8', format: 'pem' }).toString();

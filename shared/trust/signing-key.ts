@@ -2,11 +2,11 @@
 
 import { createPrivateKey, type KeyObject, sign } from 'node:crypto';
 import { promisify } from 'node:util';
-import { decodeHex } from './hex.js';
-import { pemBlocks } from './pem.js';
-import { ed25519KeyFromSeed } from './raw-keys.js';
-import { TrustError } from './trust-error.js';
-import { checkRsaSize } from './verification-key.js';
+import { decodeHex } from './hex.ts';
+import { pemBlocks } from './pem.ts';
+import { ed25519KeyFromSeed } from './raw-keys.ts';
+import { TrustError } from './trust-error.ts';
+import { checkRsaSize } from './verification-key.ts';
 
 export interface SigningKey {
   readonly key: KeyObject;

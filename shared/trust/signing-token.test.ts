@@ -7,9 +7,9 @@ import {
   publicOf,
   seeds,
   signingToken,
-} from '../../test/support/organization.js';
-import { newKsuid } from './ksuid.js';
-import { createServerTokenIssuer } from './server-token.js';
+} from '../../test/support/organization.ts';
+import { newKsuid } from './ksuid.ts';
+import { createServerTokenIssuer } from './server-token.ts';
 
 describe('createServerTokenIssuer rejects', () => {
   const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });

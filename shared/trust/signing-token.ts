@@ -2,13 +2,13 @@
 // organisation.
 
 import { verify } from 'node:crypto';
-import { type ChainIssuer, checkIssuer, organizationPrefix } from './chain.js';
-import { type Claims, checkTimes, textClaim, timeClaim } from './claims.js';
-import { type DecodedToken, decodeToken, signedPart } from './compact-token.js';
-import { decodeHex } from './hex.js';
-import { publicKeyFromRaw, rawPublicKey } from './raw-keys.js';
-import type { SigningKey } from './signing-key.js';
-import { TrustError } from './trust-error.js';
+import { type ChainIssuer, checkIssuer, organizationPrefix } from './chain.ts';
+import { type Claims, checkTimes, textClaim, timeClaim } from './claims.ts';
+import { type DecodedToken, decodeToken, signedPart } from './compact-token.ts';
+import { decodeHex } from './hex.ts';
+import { publicKeyFromRaw, rawPublicKey } from './raw-keys.ts';
+import type { SigningKey } from './signing-key.ts';
+import { TrustError } from './trust-error.ts';
 
 export interface SigningToken extends ChainIssuer {
   /** Whole Unix seconds. */

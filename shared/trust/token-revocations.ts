@@ -1,6 +1,6 @@
 // Looks up whether a provisioning token is revoked, in the store or in `revoked_tokens`, and since when.
 
-import type { RevokedTokens, TokenNames } from './revoked-tokens.js';
+import type { RevokedTokens, TokenNames } from './revoked-tokens.ts';
 
 export type RevocationFile = Pick<RevokedTokens, 'listedAt' | 'loadAdditions'>;
 

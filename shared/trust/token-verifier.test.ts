@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
-import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
-import { parseSigningKey, signToken } from './signing-key.js';
-import { TokenVerifier } from './token-verifier.js';
-import { parseVerificationKey, type VerificationKey } from './verification-key.js';
+import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.ts';
+import { parseSigningKey, signToken } from './signing-key.ts';
+import { TokenVerifier } from './token-verifier.ts';
+import { parseVerificationKey, type VerificationKey } from './verification-key.ts';
 
 const now = 1_796_000_000;
 

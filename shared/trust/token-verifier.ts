@@ -2,13 +2,13 @@
 
 import { createHash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { checkTimes } from './claims.js';
-import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.js';
-import { isSameKey } from './same-key.js';
-import { isSignedBySeed } from './signed-by-seed.js';
-import { type RevocationFile, TokenRevocations } from './token-revocations.js';
-import { TrustError } from './trust-error.js';
-import type { VerificationKey } from './verification-key.js';
+import { checkTimes } from './claims.ts';
+import { type ProvisioningClaims, verifyProvisioningToken } from './provisioning-token.ts';
+import { isSameKey } from './same-key.ts';
+import { isSignedBySeed } from './signed-by-seed.ts';
+import { type RevocationFile, TokenRevocations } from './token-revocations.ts';
+import { TrustError } from './trust-error.ts';
+import type { VerificationKey } from './verification-key.ts';
 
 /** Limits how many rejected tokens trigger the seed check, because unauthenticated peers can send them. */
 const maxSeedChecks = 20;

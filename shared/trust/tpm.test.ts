@@ -1,7 +1,7 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { ekSha256, parseTpmPublic, TpmFormatError } from './tpm.js';
+import { ekSha256, parseTpmPublic, TpmFormatError } from './tpm.ts';
 
 /** Public areas of endorsement keys, up to their key. */
 const samples = [

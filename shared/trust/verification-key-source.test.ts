@@ -3,9 +3,9 @@ import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { FakeClock } from '../../test/support/fakes/fake-clock.js';
-import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.js';
-import { VerificationKeySource } from './verification-key-source.js';
+import { FakeClock } from '../../test/support/fakes/fake-clock.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from './raw-keys.ts';
+import { VerificationKeySource } from './verification-key-source.ts';
 
 let folder: string;
 let file: string;

@@ -1,12 +1,12 @@
 // Provides the configured token verification key, and reloads it when its file changes.
 
-import type { Clock } from '../async/clock.js';
-import { errorCode, messageOf } from '../errors.js';
-import { FilePoller } from '../files/file-poller.js';
-import { fileVersion } from '../files/file-version.js';
-import { maxFileBytes, readTextFileAsync } from '../files/text-file.js';
-import { TrustError } from './trust-error.js';
-import { parseVerificationKey, type VerificationKey } from './verification-key.js';
+import type { Clock } from '../async/clock.ts';
+import { errorCode, messageOf } from '../errors.ts';
+import { FilePoller } from '../files/file-poller.ts';
+import { fileVersion } from '../files/file-version.ts';
+import { maxFileBytes, readTextFileAsync } from '../files/text-file.ts';
+import { TrustError } from './trust-error.ts';
+import { parseVerificationKey, type VerificationKey } from './verification-key.ts';
 
 /** The minimum time between file checks. Every node report needs the key. */
 const checkIntervalMs = 1_000;

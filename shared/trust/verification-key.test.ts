@@ -1,10 +1,10 @@
 import { generateKeyPairSync, type KeyObject, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { issueCertificate } from './issue-certificate.js';
-import { rawPublicKey, rawSeed } from './raw-keys.js';
-import { TrustError } from './trust-error.js';
-import { parseVerificationKey } from './verification-key.js';
-import { X509CertificateGenerator } from './x509.js';
+import { issueCertificate } from './issue-certificate.ts';
+import { rawPublicKey, rawSeed } from './raw-keys.ts';
+import { TrustError } from './trust-error.ts';
+import { parseVerificationKey } from './verification-key.ts';
+import { X509CertificateGenerator } from './x509.ts';
 
 const ed25519 = generateKeyPairSync('ed25519');
 const rsa = generateKeyPairSync('rsa', { modulusLength: 2048 });

@@ -1,10 +1,10 @@
 // Parses the public key that verifies tokens.
 
 import { createPublicKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { decodeHex } from './hex.js';
-import { pemBlocks } from './pem.js';
-import { publicKeyFromRaw } from './raw-keys.js';
-import { TrustError } from './trust-error.js';
+import { decodeHex } from './hex.ts';
+import { pemBlocks } from './pem.ts';
+import { publicKeyFromRaw } from './raw-keys.ts';
+import { TrustError } from './trust-error.ts';
 
 /** Signature algorithms of tokens. */
 export type TokenAlgorithm = 'EdDSA' | 'RS256' | 'RS384' | 'RS512';

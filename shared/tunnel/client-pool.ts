@@ -1,7 +1,7 @@
 // Spreads long-lived streams to one address over as many connections as they need. Servers limit the streams per
 // connection, and a stream above that limit would wait without an error.
 
-import type { Clock, Timer } from '../async/clock.js';
+import type { Clock, Timer } from '../async/clock.ts';
 
 export interface ClientPoolOptions<Client> {
   /** Creates a client with a connection of its own. */

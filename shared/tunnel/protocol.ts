@@ -1,7 +1,7 @@
 // Constants and helpers of the tunnel protocol in proto/slipway/discovery/v1/call_home.proto.
 
 import { hash } from 'node:crypto';
-import type { Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.js';
+import type { Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.ts';
 
 /** Half of the largest message that discovery accepts from a node. */
 export const maxFrameBytes = 32 << 10;

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { buffer } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { settle } from '../../test/support/fakes/fake-clock.js';
-import { type Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.js';
-import { frameOf, maxFrameBytes, windowBytes } from './protocol.js';
-import { TunnelSocket } from './tunnel-socket.js';
+import { settle } from '../../test/support/fakes/fake-clock.ts';
+import { type Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.ts';
+import { frameOf, maxFrameBytes, windowBytes } from './protocol.ts';
+import { TunnelSocket } from './tunnel-socket.ts';
 
 function connectedPair() {
   const frames: Frame[] = [];

@@ -3,8 +3,8 @@
 
 import type { Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { type Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.js';
-import { frameOf, maxFrameBytes, windowBytes } from './protocol.js';
+import { type Frame, FrameType } from '../gen/slipway/discovery/v1/call_home.ts';
+import { frameOf, maxFrameBytes, windowBytes } from './protocol.ts';
 
 /** Carries a tunnel's frames to the other end. */
 export interface TunnelLink {

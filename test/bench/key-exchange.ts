@@ -4,7 +4,7 @@
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:tls';
-import { issueCertificate } from '../../shared/trust/issue-certificate.js';
+import { issueCertificate } from '../../shared/trust/issue-certificate.ts';
 
 const dayMs = 86_400_000;
 

@@ -4,14 +4,14 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { useGroups } from '../../shared/tls/groups.js';
-import { benchmarks } from './benchmarks/benchmarks.js';
-import { optionsOrExit } from './command-line.js';
-import { directorySequence } from './fleet/stack.js';
-import { parseBenchOptions, usage } from './options.js';
-import { killDescendantsOf } from './process/usage.js';
-import { formatTable } from './report.js';
-import { formatStamp, newStamp } from './stamp.js';
+import { useGroups } from '../../shared/tls/groups.ts';
+import { benchmarks } from './benchmarks/benchmarks.ts';
+import { optionsOrExit } from './command-line.ts';
+import { directorySequence } from './fleet/stack.ts';
+import { parseBenchOptions, usage } from './options.ts';
+import { killDescendantsOf } from './process/usage.ts';
+import { formatTable } from './report.ts';
+import { formatStamp, newStamp } from './stamp.ts';
 
 const options = optionsOrExit(parseBenchOptions, usage);
 const root = mkdtempSync(join(tmpdir(), 'slipway-bench-'));

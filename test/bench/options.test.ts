@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { UsageError } from './command-line.js';
-import { parseBenchOptions } from './options.js';
+import { UsageError } from './command-line.ts';
+import { parseBenchOptions } from './options.ts';
 
 test('uses the defaults listed in the help text', () => {
   expect(parseBenchOptions(['provision'])).toEqual({

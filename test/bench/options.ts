@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { parseArgs } from 'node:util';
-import { parseWeights } from '../../services/mock-node/personas/weights.js';
-import { durationMs } from '../../shared/config/durations.js';
-import { areValidGroups } from '../../shared/tls/groups.js';
-import { UsageError, usageErrorOf } from './command-line.js';
-import { type HelperKind, helperKinds } from './fleet/helper.js';
+import { parseWeights } from '../../services/mock-node/personas/weights.ts';
+import { durationMs } from '../../shared/config/durations.ts';
+import { areValidGroups } from '../../shared/tls/groups.ts';
+import { UsageError, usageErrorOf } from './command-line.ts';
+import { type HelperKind, helperKinds } from './fleet/helper.ts';
 
 export const benchmarkNames = [
   'bare',

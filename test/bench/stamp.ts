@@ -2,8 +2,8 @@
 
 import { execFileSync } from 'node:child_process';
 import { availableParallelism, cpus, loadavg } from 'node:os';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { keyExchange } from './key-exchange.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { keyExchange } from './key-exchange.ts';
 
 const maxIdleLoad = 0.2;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { median, percentile, rounded } from './statistics.js';
+import { median, percentile, rounded } from './statistics.ts';
 
 test('median returns the middle value or the mean of the two middle values', () => {
   expect(median([3, 1, 2])).toBe(2);

@@ -2,14 +2,14 @@
 
 import type { Page } from 'playwright-core';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../client/index.js';
-import { Machine } from '../support/e2e/node-keys/machine.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { collect, KeySite } from '../support/e2e/node-keys/site.js';
-import { Admin } from '../support/e2e/publishing.js';
-import { launchChromium } from './chromium.js';
-import { expectAccessible, expectText, navigate, openPage, region } from './support.js';
-import { startUiProcess } from './ui-process.js';
+import { connect } from '../../client/index.ts';
+import { Machine } from '../support/e2e/node-keys/machine.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { collect, KeySite } from '../support/e2e/node-keys/site.ts';
+import { Admin } from '../support/e2e/publishing.ts';
+import { launchChromium } from './chromium.ts';
+import { expectAccessible, expectText, navigate, openPage, region } from './support.ts';
+import { startUiProcess } from './ui-process.ts';
 
 const markup = '<img src=x onerror=alert(1)>';
 const freeze = `  - { name: frozen, match: { identity: n2.test }, defer: "audit ${markup}" }\n`;

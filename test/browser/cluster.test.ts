@@ -1,11 +1,11 @@
 // Tests the dashboard against a cluster whose nodes call home.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { ClusterSite } from '../cluster/support/site.js';
-import { untilBalanced } from '../support/e2e/cluster.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { launchChromium } from './chromium.js';
-import { expectText, openPage, region, startUi } from './support.js';
+import { ClusterSite } from '../cluster/support/site.ts';
+import { untilBalanced } from '../support/e2e/cluster.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { launchChromium } from './chromium.ts';
+import { expectText, openPage, region, startUi } from './support.ts';
 
 const postgres = sharedPostgres();
 

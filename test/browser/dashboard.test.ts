@@ -5,12 +5,12 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { announce } from '../support/e2e/announce.js';
-import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
-import { webProfile } from '../support/e2e/init-stack.js';
-import { prepareKeylessStack } from '../support/e2e/workspace.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { launchChromium } from './chromium.js';
+import { announce } from '../support/e2e/announce.ts';
+import { startAnotherSwarm } from '../support/e2e/another-swarm.ts';
+import { webProfile } from '../support/e2e/init-stack.ts';
+import { prepareKeylessStack } from '../support/e2e/workspace.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { launchChromium } from './chromium.ts';
 import {
   button,
   confirm,
@@ -23,8 +23,8 @@ import {
   region,
   startSite,
   startUi,
-} from './support.js';
-import { connectionFlags, startUiProcess } from './ui-process.js';
+} from './support.ts';
+import { connectionFlags, startUiProcess } from './ui-process.ts';
 
 const third = 'node-00003.swarm.local';
 

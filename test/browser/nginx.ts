@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, writeFileSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { testFolder } from '../support/fakes/fake-terminal.js';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
 
 /** The program's path, or undefined if it is not installed. */
 export const nginx: string | undefined = [...(process.env.PATH ?? '').split(delimiter), '/usr/sbin']

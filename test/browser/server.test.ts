@@ -8,11 +8,11 @@ import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { sharedStack } from '../support/e2e/workspace.js';
-import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
-import { launchChromium } from './chromium.js';
-import { startSite, startUi } from './support.js';
-import { connectionFlags, startUiProcess } from './ui-process.js';
+import { sharedStack } from '../support/e2e/workspace.ts';
+import { slipway, testFolder } from '../support/fakes/fake-terminal.ts';
+import { launchChromium } from './chromium.ts';
+import { startSite, startUi } from './support.ts';
+import { connectionFlags, startUiProcess } from './ui-process.ts';
 
 interface Reply {
   readonly status: number | undefined;

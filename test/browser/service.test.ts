@@ -4,12 +4,12 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
-import { launchChromium } from './chromium.js';
-import { nginx, startNginx } from './nginx.js';
-import { button, confirm, expectAccessible, expectText, openPage, startSite, startUi } from './support.js';
-import { connectionFlags } from './ui-process.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { slipway, testFolder } from '../support/fakes/fake-terminal.ts';
+import { launchChromium } from './chromium.ts';
+import { nginx, startNginx } from './nginx.ts';
+import { button, confirm, expectAccessible, expectText, openPage, startSite, startUi } from './support.ts';
+import { connectionFlags } from './ui-process.ts';
 
 if (nginx === undefined) process.stderr.write('nginx is not installed: skipping the reverse proxy tests.\n');
 

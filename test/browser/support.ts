@@ -5,13 +5,13 @@ import { join } from 'node:path';
 import axe from 'axe-core';
 import type { Browser, BrowserContextOptions, Locator, Page } from 'playwright-core';
 import { expect, onTestFinished } from 'vitest';
-import type { StackOptions } from '../../cli/demo/launch/configuration.js';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { quoteWord } from '../../shared/process/shell-words.js';
-import type { InitStackOptions } from '../support/e2e/init-stack.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { connectionFlags, startUiProcess, type UiProcess } from './ui-process.js';
+import type { StackOptions } from '../../cli/demo/launch/configuration.ts';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { quoteWord } from '../../shared/process/shell-words.ts';
+import type { InitStackOptions } from '../support/e2e/init-stack.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { connectionFlags, startUiProcess, type UiProcess } from './ui-process.ts';
 
 export const markup = '<img src=x onerror="document.title=1"><script>document.title=1</script>';
 

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { editWebProfile, writeProfiles } from '../../cli/demo/profiles.js';
-import { startNewMachines } from '../../cli/demo/tour.js';
-import { operate, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { launchChromium } from './chromium.js';
+import { editWebProfile, writeProfiles } from '../../cli/demo/profiles.ts';
+import { startNewMachines } from '../../cli/demo/tour.ts';
+import { operate, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
+import { launchChromium } from './chromium.ts';
 import {
   button,
   confirm,
@@ -23,7 +23,7 @@ import {
   region,
   startSite,
   startUi,
-} from './support.js';
+} from './support.ts';
 
 let browser: Browser;
 beforeAll(async () => {

@@ -1,8 +1,8 @@
 // Compares the dashboard's colours with the provisioner's table of findings, which cli/ may not import.
 
 import { expect, test } from 'vitest';
-import { findingTone } from '../../cli/ui/views/tones.js';
-import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.js';
+import { findingTone } from '../../cli/ui/views/tones.ts';
+import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.ts';
 
 test('shows exactly the findings of failing nodes in red', () => {
   const red = findingCodes.filter((code) => findingTone({ code, severity: rules[code].severity }) === 'bad');

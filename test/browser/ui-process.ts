@@ -3,8 +3,8 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import type { Stack } from '../../cli/demo/launch/stack.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
 
 export interface UiProcess {
   readonly url: string;

@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { expect, test } from 'vitest';
-import { testFolder } from '../support/fakes/fake-terminal.js';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
 
 function builtCheckout() {
   const cwd = testFolder();

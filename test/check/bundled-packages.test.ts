@@ -1,8 +1,8 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { bundledPackages } from '../../packaging/build/bundled-packages.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
+import { bundledPackages } from '../../packaging/build/bundled-packages.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
 
 /** Writes the package `outer`, and returns the path of its index.js. */
 function library(files: Readonly<Record<string, string>>): string {

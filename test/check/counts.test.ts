@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { addCounts, countSuite, formatCounts, listFailures } from './counts.js';
+import { addCounts, countSuite, formatCounts, listFailures } from './counts.ts';
 
 let folder: string;
 

@@ -1,7 +1,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { coreTopicOf, coreTopics, mainClusterTests } from './core.js';
-import { budgetProblem, parseGate, readCore, readGate, withTimes } from './gate.js';
+import { coreTopicOf, coreTopics, mainClusterTests } from './core.ts';
+import { budgetProblem, parseGate, readCore, readGate, withTimes } from './gate.ts';
 
 const gateFiles = () => readGate().map(({ file }) => file);
 

@@ -1,7 +1,7 @@
 // Parses gate.txt, which lists the gate's slow test files with their recorded times, and checks its budget.
 
 import { readFileSync } from 'node:fs';
-import type { FileTime } from './file-times.js';
+import type { FileTime } from './file-times.ts';
 
 export const gatePath = new URL('gate.txt', import.meta.url);
 

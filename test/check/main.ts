@@ -15,11 +15,11 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
-import { mainClusterTests } from './core.js';
-import { countSuite, failed, listFailures, passed } from './counts.js';
-import { readFileTimes } from './file-times.js';
-import { budgetProblem, gatePath, readGate, withTimes } from './gate.js';
-import { formatSummary, type Part, type Result, runParts } from './results.js';
+import { mainClusterTests } from './core.ts';
+import { countSuite, failed, listFailures, passed } from './counts.ts';
+import { readFileTimes } from './file-times.ts';
+import { budgetProblem, gatePath, readGate, withTimes } from './gate.ts';
+import { formatSummary, type Part, type Result, runParts } from './results.ts';
 
 const extendedTag = 'extended';
 

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { formatSummary, runParts } from './results.js';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { formatSummary, runParts } from './results.ts';
 
 function part(name: string, passed: number, failed: number) {
   return { name, run: vi.fn(() => ({ counts: { passed, failed, skipped: 0 }, failures: [] })) };

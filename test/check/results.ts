@@ -1,8 +1,8 @@
 // Runs the parts of a check, saves their results for a later invocation, and formats the summary.
 
 import { appendFileSync, existsSync, readFileSync } from 'node:fs';
-import { addCounts, type Counts, failed, formatCounts } from './counts.js';
-import type { FileTime } from './file-times.js';
+import { addCounts, type Counts, failed, formatCounts } from './counts.ts';
+import type { FileTime } from './file-times.ts';
 
 /** A static check or a test suite. */
 export interface Part {

@@ -2,8 +2,8 @@
 
 import { chmodSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { pinnedRuntimes } from '../../packaging/agent/pinned-node.js';
-import { pinnedNodeEnv } from '../support/pinned-node.js';
+import { pinnedRuntimes } from '../../packaging/agent/pinned-node.ts';
+import { pinnedNodeEnv } from '../support/pinned-node.ts';
 
 const directory = process.argv[2];
 if (directory === undefined) throw new Error('usage: unpack-node.ts DIRECTORY');

@@ -2,8 +2,8 @@
 // If the sources have uncommitted changes, that dist/ is stale, and the smoke test builds another.
 
 import { rmSync } from 'node:fs';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { unpackReleaseBuild } from '../support/release-folder.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { unpackReleaseBuild } from '../support/release-folder.ts';
 
 rmSync(`${projectRoot()}/dist`, { recursive: true, force: true });
 await unpackReleaseBuild(projectRoot());

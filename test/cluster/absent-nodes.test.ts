@@ -2,14 +2,14 @@
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { scrape } from '../../cli/demo/launch/scrape.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { size } from '../fleets/sizes.js';
-import { Machine, routes } from '../support/e2e/node-keys/machine.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { collect, KeySite } from '../support/e2e/node-keys/site.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { scrape } from '../../cli/demo/launch/scrape.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { size } from '../fleets/sizes.ts';
+import { Machine, routes } from '../support/e2e/node-keys/machine.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { collect, KeySite } from '../support/e2e/node-keys/site.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const names = ['a', 'b'];

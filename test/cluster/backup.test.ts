@@ -1,5 +1,5 @@
-import { describeBackups } from '../support/backup-suite.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { describeBackups } from '../support/backup-suite.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

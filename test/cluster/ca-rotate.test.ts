@@ -3,11 +3,11 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { startService, type TestProcess } from '../support/e2e/site-processes.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { startService, type TestProcess } from '../support/e2e/site-processes.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const names = ['d1', 'd2', 'm1', 'm2'] as const;
 type Name = (typeof names)[number];

@@ -1,9 +1,9 @@
 import { expect, onTestFinished, test } from 'vitest';
-import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { clientAs, untilBalanced } from '../support/e2e/cluster.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { ClusterSite } from './support/site.js';
+import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { clientAs, untilBalanced } from '../support/e2e/cluster.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { ClusterSite } from './support/site.ts';
 
 const postgres = sharedPostgres();
 const prefixes = ['east', 'west'];

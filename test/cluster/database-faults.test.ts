@@ -2,7 +2,7 @@
 
 import { connect, createServer } from 'node:net';
 import { expect, it } from 'vitest';
-import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 import {
   isServing,
   metric,
@@ -10,10 +10,10 @@ import {
   sighting,
   startDiscovery,
   startNodes,
-} from '../integration/provisioner-support.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { follow, startMember, type TestMember } from '../support/postgres/members.js';
+} from '../integration/provisioner-support.ts';
+import { listenAnywhere } from '../support/e2e/listen.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { follow, startMember, type TestMember } from '../support/postgres/members.ts';
 
 const postgres = sharedPostgres();
 

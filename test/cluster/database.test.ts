@@ -5,11 +5,11 @@ import { chownSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:f
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { DatabaseError } from '../../services/provisioner/state/store/postgres/database.js';
-import { compatibleVersion, migrations } from '../../services/provisioner/state/store/postgres/migrations.js';
-import { openDatabase } from '../../services/provisioner/state/store/postgres/open-database.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import { DatabaseError } from '../../services/provisioner/state/store/postgres/database.ts';
+import { compatibleVersion, migrations } from '../../services/provisioner/state/store/postgres/migrations.ts';
+import { openDatabase } from '../../services/provisioner/state/store/postgres/open-database.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

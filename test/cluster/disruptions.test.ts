@@ -1,17 +1,17 @@
 // Provisions a fleet with three provisioners while they and PostgreSQL are killed, frozen, cut off and restarted.
 
 import { expect, test } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { size } from '../fleets/sizes.js';
-import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.js';
-import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { profileProblems } from '../support/e2e/profile-on-disk.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { RoamingSubscriber } from './support/roaming-subscriber.js';
-import { ClusterSite, type Swarm } from './support/site.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { Event, EventType } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { size } from '../fleets/sizes.ts';
+import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.ts';
+import { credentialProblems } from '../support/e2e/credentials-on-disk.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { profileProblems } from '../support/e2e/profile-on-disk.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { RoamingSubscriber } from './support/roaming-subscriber.ts';
+import { ClusterSite, type Swarm } from './support/site.ts';
 
 const postgres = sharedPostgres();
 const timeoutMs = 180_000;

@@ -1,12 +1,12 @@
 // Tests limited tokens and approvals across the members of a cluster.
 
 import { assert, expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { scrape } from '../../cli/demo/launch/scrape.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { collect, KeySite } from '../support/e2e/node-keys/site.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { scrape } from '../../cli/demo/launch/scrape.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { collect, KeySite } from '../support/e2e/node-keys/site.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const names = ['a', 'b', 'c'];

@@ -2,11 +2,11 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, it, onTestFinished } from 'vitest';
-import { PostgresKeyedStore } from '../../services/provisioner/state/store/postgres/postgres-keyed.js';
-import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
-import { churn } from '../faults/model/ephemeral/churn.js';
-import { size } from '../fleets/sizes.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import { PostgresKeyedStore } from '../../services/provisioner/state/store/postgres/postgres-keyed.ts';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.ts';
+import { churn } from '../faults/model/ephemeral/churn.ts';
+import { size } from '../fleets/sizes.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const machines = size('EPHEMERAL_NODES', 300);

@@ -1,16 +1,16 @@
 // Evaluates the queries of the Grafana dashboard in a real Prometheus that scrapes a running cluster.
 
 import { expect, test } from 'vitest';
-import { untilBalanced } from '../support/e2e/cluster.js';
-import { operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { webProfile } from '../support/e2e/init-stack.js';
-import { testHelper } from '../support/e2e/workspace.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { hasPrometheus, type Sample, startPrometheus } from '../support/queries/prometheus.js';
-import { dashboardPanels, withVariables } from '../support/queries/shipped.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { ClusterSite } from './support/site.js';
+import { untilBalanced } from '../support/e2e/cluster.ts';
+import { operatorEnvironment } from '../support/e2e/fleet-command.ts';
+import { webProfile } from '../support/e2e/init-stack.ts';
+import { testHelper } from '../support/e2e/workspace.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { hasPrometheus, type Sample, startPrometheus } from '../support/queries/prometheus.ts';
+import { dashboardPanels, withVariables } from '../support/queries/shipped.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
+import { ClusterSite } from './support/site.ts';
 
 const isInstalled = hasPrometheus();
 if (!isInstalled) process.stderr.write('prometheus is not installed: skipping the Grafana queries.\n');

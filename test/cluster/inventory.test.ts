@@ -5,14 +5,14 @@ import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { connect } from '../../client/index.js';
-import { siteToBackUp } from '../support/backup-suite.js';
-import type { RecordJson } from '../support/e2e/fleet-command.js';
-import { startProcess, startService, startSlipway } from '../support/e2e/site-processes.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { Receiver } from '../support/webhooks/receiver.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { connect } from '../../client/index.ts';
+import { siteToBackUp } from '../support/backup-suite.ts';
+import type { RecordJson } from '../support/e2e/fleet-command.ts';
+import { startProcess, startService, startSlipway } from '../support/e2e/site-processes.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
 
 const postgres = sharedPostgres();
 const patiently = { timeout: 180_000, interval: 500 };

@@ -2,17 +2,17 @@
 
 import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { bootWithJwt, joinToken, secretOf, userDataFor } from '../support/e2e/join.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { KeySite, type Settings } from '../support/e2e/node-keys/site.js';
-import { Admin } from '../support/e2e/publishing.js';
-import { outage } from '../support/issuers/jwt-endpoint.js';
-import { LocalIssuer } from '../support/issuers/local.js';
-import { identity } from '../support/node-events.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { bootWithJwt, joinToken, secretOf, userDataFor } from '../support/e2e/join.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { KeySite, type Settings } from '../support/e2e/node-keys/site.ts';
+import { Admin } from '../support/e2e/publishing.ts';
+import { outage } from '../support/issuers/jwt-endpoint.ts';
+import { LocalIssuer } from '../support/issuers/local.ts';
+import { identity } from '../support/node-events.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

@@ -1,12 +1,12 @@
 // Tests the keyed store and its tables against a real PostgreSQL server.
 
 import { expect, it, onTestFinished } from 'vitest';
-import type { Database } from '../../services/provisioner/state/store/postgres/database.js';
-import { openDatabase } from '../../services/provisioner/state/store/postgres/open-database.js';
-import { PostgresKeyedStore } from '../../services/provisioner/state/store/postgres/postgres-keyed.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { absent, awkwardValue, claim, describeKeyedStore, stored } from '../support/keyed-store-suite.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import type { Database } from '../../services/provisioner/state/store/postgres/database.ts';
+import { openDatabase } from '../../services/provisioner/state/store/postgres/open-database.ts';
+import { PostgresKeyedStore } from '../../services/provisioner/state/store/postgres/postgres-keyed.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { absent, awkwardValue, claim, describeKeyedStore, stored } from '../support/keyed-store-suite.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

@@ -7,9 +7,9 @@ import {
   sighting,
   startDiscovery,
   startNodes,
-} from '../integration/provisioner-support.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { startMember, type TestMember } from '../support/postgres/members.js';
+} from '../integration/provisioner-support.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { startMember, type TestMember } from '../support/postgres/members.ts';
 
 const postgres = sharedPostgres();
 

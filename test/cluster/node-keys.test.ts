@@ -1,8 +1,8 @@
 // Runs the scenarios of node keys that restore or lose the store on PostgreSQL.
 
-import { sharedScene } from '../support/e2e/node-keys/shared-scene.js';
-import { outageScenarios } from '../support/e2e/node-keys/site-scenarios.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { sharedScene } from '../support/e2e/node-keys/shared-scene.ts';
+import { outageScenarios } from '../support/e2e/node-keys/site-scenarios.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

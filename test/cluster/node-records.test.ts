@@ -1,15 +1,15 @@
 // Tests the node records in PostgreSQL.
 
 import { describe, expect, it, vi } from 'vitest';
-import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { RecordBatch } from '../../services/provisioner/state/store/node-record-store.js';
-import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
-import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
-import { FaultProxy } from '../support/fault-proxy.js';
-import { describeNodeRecordStore } from '../support/node-record-store-suite.js';
-import { checkedInRecord, nodeRecord } from '../support/node-records.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.ts';
+import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.ts';
+import type { RecordBatch } from '../../services/provisioner/state/store/node-record-store.ts';
+import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.ts';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.ts';
+import { FaultProxy } from '../support/fault-proxy.ts';
+import { describeNodeRecordStore } from '../support/node-record-store-suite.ts';
+import { checkedInRecord, nodeRecord } from '../support/node-records.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

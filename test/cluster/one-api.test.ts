@@ -5,24 +5,24 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { MemberState, PeerServiceClient } from '../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { MemberState, PeerServiceClient } from '../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { HostState } from '../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type Host,
   ListHostsRequest,
   ProvisionerServiceClient,
   ProvisionerServiceService,
   ReleaseHostRequest,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
-import { type ClusterMember, clientAs, untilBalanced } from '../support/e2e/cluster.js';
-import { webProfile } from '../support/e2e/init-stack.js';
-import { linesOf, untilLine } from '../support/e2e/json-log.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { ClusterSite } from './support/site.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.ts';
+import { type ClusterMember, clientAs, untilBalanced } from '../support/e2e/cluster.ts';
+import { webProfile } from '../support/e2e/init-stack.ts';
+import { linesOf, untilLine } from '../support/e2e/json-log.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { ClusterSite } from './support/site.ts';
 
 const postgres = sharedPostgres();
 const timeoutMs = 60_000;

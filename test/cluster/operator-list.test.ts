@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { describeRenewals } from '../support/renewal-suite.js';
+import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { describeRenewals } from '../support/renewal-suite.ts';
 
 const postgres = sharedPostgres();
 const createDatabase = async () => (await postgres().createDatabase()).url;

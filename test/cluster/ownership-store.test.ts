@@ -1,9 +1,9 @@
 // Runs the ownership conformance suite against PostgreSQL.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.js';
-import { describeOwnershipStore } from '../support/ownership-store-suite.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import { PostgresOwnershipStore } from '../../services/provisioner/state/store/postgres/ownership.ts';
+import { describeOwnershipStore } from '../support/ownership-store-suite.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

@@ -3,11 +3,11 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { loseAndRestore, openWithNode, productionSite } from '../support/e2e/production-site.js';
-import { startService } from '../support/e2e/site-processes.js';
-import { FaultProxy } from '../support/fault-proxy.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { loseAndRestore, openWithNode, productionSite } from '../support/e2e/production-site.ts';
+import { startService } from '../support/e2e/site-processes.ts';
+import { FaultProxy } from '../support/fault-proxy.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

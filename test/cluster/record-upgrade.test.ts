@@ -1,17 +1,17 @@
 // Tests the node records in a schema that release 0.4.0 has created, and that its members use until they are stopped.
 
 import { expect, it, onTestFinished } from 'vitest';
-import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { DatabaseUnavailableError } from '../../services/provisioner/state/store/database-health.js';
-import type { Database, Queryable } from '../../services/provisioner/state/store/postgres/database.js';
-import { inBulkTransaction } from '../../services/provisioner/state/store/postgres/import.js';
-import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.js';
-import { isBackfilling } from '../../services/provisioner/state/store/postgres/record-side-tables.js';
-import { upkeepStep } from '../../services/provisioner/state/store/postgres/record-upkeep.js';
-import { readEntries } from '../../services/provisioner/state/store/snapshot/export.js';
-import { checkedInRecord, nodeRecord } from '../support/node-records.js';
-import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.js';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { DatabaseUnavailableError } from '../../services/provisioner/state/store/database-health.ts';
+import type { Database, Queryable } from '../../services/provisioner/state/store/postgres/database.ts';
+import { inBulkTransaction } from '../../services/provisioner/state/store/postgres/import.ts';
+import { PostgresRecordStore } from '../../services/provisioner/state/store/postgres/postgres-records.ts';
+import { isBackfilling } from '../../services/provisioner/state/store/postgres/record-side-tables.ts';
+import { upkeepStep } from '../../services/provisioner/state/store/postgres/record-upkeep.ts';
+import { readEntries } from '../../services/provisioner/state/store/snapshot/export.ts';
+import { checkedInRecord, nodeRecord } from '../support/node-records.ts';
+import { openTestDatabase, sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const schema = 'slipway_default';

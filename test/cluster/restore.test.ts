@@ -3,14 +3,14 @@
 import { X509Certificate } from 'node:crypto';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { scrape } from '../../cli/demo/launch/scrape.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { routes } from '../support/e2e/node-keys/machine.js';
-import { ProfiledNode, profilesOnly } from '../support/e2e/node-keys/profiled-node.js';
-import { eventually, type Program } from '../support/e2e/node-keys/program.js';
-import { KeySite } from '../support/e2e/node-keys/site.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { scrape } from '../../cli/demo/launch/scrape.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { routes } from '../support/e2e/node-keys/machine.ts';
+import { ProfiledNode, profilesOnly } from '../support/e2e/node-keys/profiled-node.ts';
+import { eventually, type Program } from '../support/e2e/node-keys/program.ts';
+import { KeySite } from '../support/e2e/node-keys/site.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const names = ['a', 'b'];

@@ -3,14 +3,14 @@
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { assert, expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { scrape } from '../../cli/demo/launch/scrape.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { Machine } from '../support/e2e/node-keys/machine.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { KeySite } from '../support/e2e/node-keys/site.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { scrape } from '../../cli/demo/launch/scrape.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { Machine } from '../support/e2e/node-keys/machine.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { KeySite } from '../support/e2e/node-keys/site.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 const members = ['a', 'b'];

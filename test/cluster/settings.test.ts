@@ -3,13 +3,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { metric, startDiscovery } from '../integration/provisioner-support.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { startMember, type TestMember } from '../support/postgres/members.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { Receiver } from '../support/webhooks/receiver.js';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { metric, startDiscovery } from '../integration/provisioner-support.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { startMember, type TestMember } from '../support/postgres/members.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
 
 const postgres = sharedPostgres();
 

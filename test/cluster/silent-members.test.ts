@@ -2,10 +2,10 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { Stores } from '../../services/provisioner/startup/open-stores.js';
-import { numbers } from '../support/harnesses/event-log-harness.js';
-import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
-import { commit, openTestStores } from '../support/store-suite.js';
+import type { Stores } from '../../services/provisioner/startup/open-stores.ts';
+import { numbers } from '../support/harnesses/event-log-harness.ts';
+import { memberAt, sharedPostgres } from '../support/postgres/fixture.ts';
+import { commit, openTestStores } from '../support/store-suite.ts';
 
 const postgres = sharedPostgres();
 

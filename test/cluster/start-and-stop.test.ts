@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 import {
   isServing,
   provisionedEvent,
@@ -11,10 +11,10 @@ import {
   sighting,
   startDiscovery,
   startNodes,
-} from '../integration/provisioner-support.js';
-import { freePort } from '../support/free-ports.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { follow, startMember } from '../support/postgres/members.js';
+} from '../integration/provisioner-support.ts';
+import { freePort } from '../support/free-ports.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { follow, startMember } from '../support/postgres/members.ts';
 
 const postgres = sharedPostgres();
 

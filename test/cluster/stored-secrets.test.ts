@@ -5,13 +5,13 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { shareOf } from '../../services/provisioner/cluster/placement.js';
-import { partitionOf } from '../../services/provisioner/model/partition.js';
-import { patiently, productionSite } from '../support/e2e/production-site.js';
-import { startService, type TestProcess } from '../support/e2e/site-processes.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { shareOf } from '../../services/provisioner/cluster/placement.ts';
+import { partitionOf } from '../../services/provisioner/model/partition.ts';
+import { patiently, productionSite } from '../support/e2e/production-site.ts';
+import { startService, type TestProcess } from '../support/e2e/site-processes.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
 
 const postgres = sharedPostgres();
 

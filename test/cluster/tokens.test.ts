@@ -1,10 +1,10 @@
 // Tests stored revocations of tokens in a cluster.
 
 import { expect, it } from 'vitest';
-import { startDiscovery } from '../integration/discovery-support.js';
-import { sharedPostgres } from '../support/postgres/fixture.js';
-import { startMember, type TestMember } from '../support/postgres/members.js';
-import { SiteKeys } from '../support/site-keys.js';
+import { startDiscovery } from '../integration/discovery-support.ts';
+import { sharedPostgres } from '../support/postgres/fixture.ts';
+import { startMember, type TestMember } from '../support/postgres/members.ts';
+import { SiteKeys } from '../support/site-keys.ts';
 
 const postgres = sharedPostgres();
 const { publicKey } = new SiteKeys();

@@ -1,16 +1,16 @@
 import { expect, test } from 'vitest';
-import { newCursor } from '../../services/provisioner/model/webhook.js';
-import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.js';
-import { operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { memberAt, sharedPostgres } from '../support/postgres/fixture.js';
-import { startMember } from '../support/postgres/members.js';
-import { commit, openTestStores, times } from '../support/store-suite.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { ChatRoom } from '../support/webhooks/chat-room.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
-import { ClusterSite } from './support/site.js';
+import { newCursor } from '../../services/provisioner/model/webhook.ts';
+import { type ClusterMember, untilBalanced } from '../support/e2e/cluster.ts';
+import { operatorEnvironment } from '../support/e2e/fleet-command.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { memberAt, sharedPostgres } from '../support/postgres/fixture.ts';
+import { startMember } from '../support/postgres/members.ts';
+import { commit, openTestStores, times } from '../support/store-suite.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { ChatRoom } from '../support/webhooks/chat-room.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
+import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.ts';
+import { ClusterSite } from './support/site.ts';
 
 const postgres = sharedPostgres();
 const nodes = 60;

@@ -6,8 +6,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import type { MovableClock } from '../support/movable-clock.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import type { MovableClock } from '../support/movable-clock.ts';
 
 /** Starts an agent with the files of the user data, below `root`. Returns a function that stops it. */
 export function boot(

@@ -2,9 +2,9 @@
 
 import { X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import { run } from '../support/user-shell.js';
-import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose } from './compose.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import { run } from '../support/user-shell.ts';
+import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose } from './compose.ts';
 
 const nodes = 5;
 const minute = 60_000;

@@ -3,9 +3,9 @@
 import { execFile, spawnSync } from 'node:child_process';
 import { promisify } from 'node:util';
 import { describe } from 'vitest';
-import { freePorts as reservePorts } from '../../cli/demo/launch/ports.js';
-import { type Samples, scrape } from '../../cli/demo/launch/scrape.js';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { freePorts as reservePorts } from '../../cli/demo/launch/ports.ts';
+import { type Samples, scrape } from '../../cli/demo/launch/scrape.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 const run = promisify(execFile);
 

@@ -3,7 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 /** Returns the text of the README or of a guide. */
 export function pageText(page: string): string {

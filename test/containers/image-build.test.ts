@@ -3,10 +3,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { cloneAt } from '../support/release-folder.js';
-import { run } from '../support/user-shell.js';
-import { hasDocker } from './compose.js';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { cloneAt } from '../support/release-folder.ts';
+import { run } from '../support/user-shell.ts';
+import { hasDocker } from './compose.ts';
 
 test.skipIf(!hasDocker)('an image compiles the sources if dist/ is stale', async () => {
   const clone = testFolder();

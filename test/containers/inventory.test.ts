@@ -3,10 +3,10 @@
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { startProcess } from '../support/e2e/site-processes.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { describeWithCompose } from './compose.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { startProcess } from '../support/e2e/site-processes.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { describeWithCompose } from './compose.ts';
 
 describeWithCompose('examples/inventory', 'every', (command) => {
   test('passes its own test', async () => {

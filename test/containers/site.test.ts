@@ -7,16 +7,16 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync
 import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { buildPackages } from '../../packaging/agent/archives.js';
-import { writeChecksums } from '../../packaging/agent/checksums.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { Container, docker } from '../machine/container.js';
-import { MovableClock } from '../support/movable-clock.js';
-import { boot } from './agent.js';
-import { describeWithCompose, onFreePorts } from './compose.js';
-import { block } from './guide.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { buildPackages } from '../../packaging/agent/archives.ts';
+import { writeChecksums } from '../../packaging/agent/checksums.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { Container, docker } from '../machine/container.ts';
+import { MovableClock } from '../support/movable-clock.ts';
+import { boot } from './agent.ts';
+import { describeWithCompose, onFreePorts } from './compose.ts';
+import { block } from './guide.ts';
 
 const patiently = { timeout: 240_000, interval: 1_000 };
 

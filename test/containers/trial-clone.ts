@@ -5,10 +5,10 @@ import { chmodSync, cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFil
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { startProcess, type TestProcess } from '../support/e2e/site-processes.js';
-import { run, userEnv } from '../support/user-shell.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { startProcess, type TestProcess } from '../support/e2e/site-processes.ts';
+import { run, userEnv } from '../support/user-shell.ts';
 
 const portVariables = [
   'DASHBOARD_PORT',

@@ -5,9 +5,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { describeWithCompose } from './compose.js';
-import { blocksUnder, pageText } from './guide.js';
-import { cloneForTrial, type TrialClone } from './trial-clone.js';
+import { describeWithCompose } from './compose.ts';
+import { blocksUnder, pageText } from './guide.ts';
+import { cloneForTrial, type TrialClone } from './trial-clone.ts';
 
 const guide = 'test-with-compose';
 const patiently = { timeout: 300_000, interval: 500 };

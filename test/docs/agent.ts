@@ -4,10 +4,10 @@ import {
   nodeVariables,
   secretSettings,
   stepVariables,
-} from '../../services/agent/platform/hook-environment.js';
-import { usage } from '../../services/agent/program.js';
-import { codeBlock, paragraph } from './help-text.js';
-import { markdownTable, type Regions } from './markdown.js';
+} from '../../services/agent/platform/hook-environment.ts';
+import { usage } from '../../services/agent/program.ts';
+import { codeBlock, paragraph } from './help-text.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 export function agentRegions(): Regions {
   return {

@@ -1,8 +1,8 @@
 // Renders the reference of the client and the events from the doc comments of their declarations.
 
-import { eventRules } from '../../shared/model/event-types.js';
-import { docOf, membersOf } from './doc-comments.js';
-import { markdownTable, type Regions } from './markdown.js';
+import { eventRules } from '../../shared/model/event-types.ts';
+import { docOf, membersOf } from './doc-comments.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 const api = 'client/api.ts';
 /** Generated from events.proto, with its comments. */

@@ -1,16 +1,16 @@
 // Renders the reference of commands from their definitions.
 
 import { Command, Help, type Option } from 'commander';
-import { type CommandGroup, commandTable, nameOf } from '../../cli/command-table.js';
-import { connectionOptions } from '../../cli/connection/options.js';
-import { usage as demoUsage } from '../../cli/demo/options.js';
-import { exampleLines, examples } from '../../cli/help/examples.js';
-import { connectionHeading, defaultTimeoutOf, usualTimeout } from '../../cli/help/format.js';
-import { addFilterOptions } from '../../cli/options/node-filter.js';
-import { addRolloutOptions } from '../../cli/rollout/start.js';
-import { fullNameOf, leavesOf, loadCommand } from '../support/command-definitions.js';
-import { codeBlock, inlineMarkdown, notesMarkdown, paragraph } from './help-text.js';
-import { markdownTable, type Regions } from './markdown.js';
+import { type CommandGroup, commandTable, nameOf } from '../../cli/command-table.ts';
+import { connectionOptions } from '../../cli/connection/options.ts';
+import { usage as demoUsage } from '../../cli/demo/options.ts';
+import { exampleLines, examples } from '../../cli/help/examples.ts';
+import { connectionHeading, defaultTimeoutOf, usualTimeout } from '../../cli/help/format.ts';
+import { addFilterOptions } from '../../cli/options/node-filter.ts';
+import { addRolloutOptions } from '../../cli/rollout/start.ts';
+import { fullNameOf, leavesOf, loadCommand } from '../support/command-definitions.ts';
+import { codeBlock, inlineMarkdown, notesMarkdown, paragraph } from './help-text.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 /** A link to the text that explains a command. */
 const guides: Readonly<Record<string, string>> = {

@@ -3,7 +3,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 export interface Member {
   /** The name of a property or a method, or the first string literal of an array's item or a union's alternative. */

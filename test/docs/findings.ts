@@ -1,13 +1,13 @@
 // Renders the manual's tables of findings, states, problems, causes and errors.
 
-import { apiErrors } from '../../services/provisioner/model/api-errors.js';
-import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.js';
-import { problemKinds } from '../../services/provisioner/monitoring/problems/kinds.js';
-import { fillIn, renderAdvice } from '../../shared/model/advice.js';
-import { type Cause, causes, recordFailures } from '../../shared/model/causes.js';
-import { reportRefusals } from '../../shared/refusals/reasons.js';
-import { capitalise, markdownTable, type Regions } from './markdown.js';
-import { type EnumValue, enumValues } from './proto-enums.js';
+import { apiErrors } from '../../services/provisioner/model/api-errors.ts';
+import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.ts';
+import { problemKinds } from '../../services/provisioner/monitoring/problems/kinds.ts';
+import { fillIn, renderAdvice } from '../../shared/model/advice.ts';
+import { type Cause, causes, recordFailures } from '../../shared/model/causes.ts';
+import { reportRefusals } from '../../shared/refusals/reasons.ts';
+import { capitalise, markdownTable, type Regions } from './markdown.ts';
+import { type EnumValue, enumValues } from './proto-enums.ts';
 
 export function findingRegions(): Regions {
   return {

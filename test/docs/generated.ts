@@ -4,19 +4,19 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { profilesSchema } from '../../services/provisioner/content/profiles/schema.js';
-import { agentRegions } from './agent.js';
-import { clientRegions } from './client.js';
-import { commandRegions } from './commands.js';
-import { findingRegions } from './findings.js';
-import { limitRegions } from './limits.js';
-import type { Regions } from './markdown.js';
-import { mockNodeRegions } from './mock-node.js';
-import { monitoringRegions } from './monitoring.js';
-import { callLimitRegions, roleRegions } from './rpcs.js';
-import { settingRegions } from './settings.js';
-import { siteRegions } from './site.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { profilesSchema } from '../../services/provisioner/content/profiles/schema.ts';
+import { agentRegions } from './agent.ts';
+import { clientRegions } from './client.ts';
+import { commandRegions } from './commands.ts';
+import { findingRegions } from './findings.ts';
+import { limitRegions } from './limits.ts';
+import type { Regions } from './markdown.ts';
+import { mockNodeRegions } from './mock-node.ts';
+import { monitoringRegions } from './monitoring.ts';
+import { callLimitRegions, roleRegions } from './rpcs.ts';
+import { settingRegions } from './settings.ts';
+import { siteRegions } from './site.ts';
 
 export interface GeneratedPage {
   /** Relative to the project root. */

@@ -1,6 +1,6 @@
 // Converts the plain text of a command's help to Markdown.
 
-import { wrap } from '../../cli/presentation/text/wrap.js';
+import { wrap } from '../../cli/presentation/text/wrap.ts';
 
 const pageWidth = 130;
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseLimits } from './limits.js';
+import { parseLimits } from './limits.ts';
 
 test.each([
   ['const maxFileBytes = 16 * 2 ** 20;', '16 MiB'],

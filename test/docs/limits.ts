@@ -10,9 +10,9 @@
 // so its description says what is counted.
 
 import { runInNewContext } from 'node:vm';
-import { formatDuration } from '../../shared/config/durations.js';
-import { markdownTable, type Regions } from './markdown.js';
-import { sourceFiles } from './syntax.js';
+import { formatDuration } from '../../shared/config/durations.ts';
+import { markdownTable, type Regions } from './markdown.ts';
+import { sourceFiles } from './syntax.ts';
 
 /** The heading of each area, in the manual's order. */
 const areas: Readonly<Record<string, string>> = {

@@ -2,8 +2,8 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { generatedPages } from './generated.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { generatedPages } from './generated.ts';
 
 for (const { path, current, expected } of await generatedPages()) {
   if (current === expected) continue;

@@ -1,12 +1,12 @@
 // Renders the mock node's flags from its help, and its faults and personas from their doc comments.
 
-import { effectKinds, rpcOfWord } from '../../services/mock-node/faults/fault.js';
-import { usage } from '../../services/mock-node/flags.js';
-import { misbehaviours } from '../../services/mock-node/personas/misbehaviour.js';
-import { personaNames } from '../../services/mock-node/personas/persona.js';
-import { docOf, type Member, membersOf } from './doc-comments.js';
-import { codeBlock, paragraph } from './help-text.js';
-import { markdownTable, type Regions } from './markdown.js';
+import { effectKinds, rpcOfWord } from '../../services/mock-node/faults/fault.ts';
+import { usage } from '../../services/mock-node/flags.ts';
+import { misbehaviours } from '../../services/mock-node/personas/misbehaviour.ts';
+import { personaNames } from '../../services/mock-node/personas/persona.ts';
+import { docOf, type Member, membersOf } from './doc-comments.ts';
+import { codeBlock, paragraph } from './help-text.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 const faults = 'services/mock-node/faults/fault.ts';
 const personas = 'services/mock-node/personas';

@@ -1,9 +1,9 @@
 // Renders the manual's tables of alerts and metrics.
 
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { alertRules } from '../support/queries/shipped.js';
-import { markdownTable, type Regions } from './markdown.js';
-import { callsOf, propertiesOf, type SourceFile, sourceFiles, stringOf } from './syntax.js';
+import { Metrics } from '../../shared/telemetry/metrics.ts';
+import { alertRules } from '../support/queries/shipped.ts';
+import { markdownTable, type Regions } from './markdown.ts';
+import { callsOf, propertiesOf, type SourceFile, sourceFiles, stringOf } from './syntax.ts';
 
 export interface MetricRow {
   readonly name: string;

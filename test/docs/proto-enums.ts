@@ -2,7 +2,7 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 export interface EnumValue {
   /** Without the enum's prefix. */

@@ -1,13 +1,13 @@
 // Renders the manual's tables of roles and call limits from the tables that the services enforce.
 
-import { permissions as discoveryPermissions } from '../../services/discovery/api/access.js';
-import { rpcs } from '../../services/provisioner/api/rpcs.js';
-import type { Access } from '../../shared/grpc/server/access.js';
-import type { Permission } from '../../shared/grpc/server/permission.js';
-import { defaultServerOptions } from '../../shared/grpc/server/server.js';
-import { compileRoles, defaultRolePatterns, type Role, roles, roleUris } from '../../shared/tls/roles.js';
-import { formatBytes } from './limits.js';
-import { markdownTable, type Regions } from './markdown.js';
+import { permissions as discoveryPermissions } from '../../services/discovery/api/access.ts';
+import { rpcs } from '../../services/provisioner/api/rpcs.ts';
+import type { Access } from '../../shared/grpc/server/access.ts';
+import type { Permission } from '../../shared/grpc/server/permission.ts';
+import { defaultServerOptions } from '../../shared/grpc/server/server.ts';
+import { compileRoles, defaultRolePatterns, type Role, roles, roleUris } from '../../shared/tls/roles.ts';
+import { formatBytes } from './limits.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 /** An RPC's name, and the permission that it needs. */
 type Requirement = readonly [name: string, permission: Permission];

@@ -3,7 +3,7 @@
 
 import { stringify } from 'yaml';
 import * as z from 'zod';
-import { coreOf, type Setting, settingsOf } from '../../shared/config/schema.js';
+import { coreOf, type Setting, settingsOf } from '../../shared/config/schema.ts';
 
 /** The cells are Markdown, except for the path. */
 export interface SettingRow {

@@ -1,11 +1,11 @@
 // Renders the reference of settings from the programs' schemas, with one table for each region of the page.
 
 import { isDeepStrictEqual } from 'node:util';
-import { agentSchema } from '../../services/agent/config.js';
-import { discoverySchema } from '../../services/discovery/config.js';
-import { provisionerSchema } from '../../services/provisioner/config.js';
-import { markdownTable, type Regions } from './markdown.js';
-import { type SettingRow, settingRows } from './setting-rows.js';
+import { agentSchema } from '../../services/agent/config.ts';
+import { discoverySchema } from '../../services/discovery/config.ts';
+import { provisionerSchema } from '../../services/provisioner/config.ts';
+import { markdownTable, type Regions } from './markdown.ts';
+import { type SettingRow, settingRows } from './setting-rows.ts';
 
 /** The provisioner's tables. A setting goes into the first one whose pattern matches its path. */
 const provisionerTopics: Readonly<Record<string, RegExp>> = {

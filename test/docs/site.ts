@@ -1,9 +1,9 @@
 // Renders the manual's tables of a site's files, its production settings and the parameters of its database URL.
 
-import { describedFiles } from '../../cli/site/file-table.js';
-import { recommendedSettings } from '../../cli/site/recommended-settings.js';
-import { variableOf } from '../../services/provisioner/state/store/postgres/url.js';
-import { markdownTable, type Regions } from './markdown.js';
+import { describedFiles } from '../../cli/site/file-table.ts';
+import { recommendedSettings } from '../../cli/site/recommended-settings.ts';
+import { variableOf } from '../../services/provisioner/state/store/postgres/url.ts';
+import { markdownTable, type Regions } from './markdown.ts';
 
 export function siteRegions(): Regions {
   return {

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ESTree, parseSync, Visitor } from 'vite';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 export interface SourceFile {
   /** Relative to the project root. */

@@ -3,11 +3,11 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { Machine } from '../support/e2e/node-keys/machine.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.js';
-import { Admin } from '../support/e2e/publishing.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
+import { Machine } from '../support/e2e/node-keys/machine.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.ts';
+import { Admin } from '../support/e2e/publishing.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
 
 const timeout = 600_000;
 const profiles = `data: nodes.csv

@@ -3,8 +3,8 @@
 import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { siteToBackUp } from '../support/backup-suite.js';
-import { startService } from '../support/e2e/site-processes.js';
+import { siteToBackUp } from '../support/backup-suite.ts';
+import { startService } from '../support/e2e/site-processes.ts';
 
 test('a node renews after its site is restored, while enrolment is closed', {
   timeout: 400_000,

@@ -4,11 +4,11 @@ import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { entryPoint, type ServiceName } from '../../cli/demo/launch/programs.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
-import { prepareStack } from '../support/e2e/workspace.js';
+import { entryPoint, type ServiceName } from '../../cli/demo/launch/programs.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { listenAnywhere } from '../support/e2e/listen.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
 
 test('lists every configuration error, suggests the nearest key and exits with 2', () => {
   const { status, stderr } = runWith('provisioner', {

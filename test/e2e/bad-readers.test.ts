@@ -3,16 +3,16 @@
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { type ServiceError, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
 import {
   EventType,
   type ProvisioningEventServiceClient,
   ProvisioningEventServiceService,
   WatchEventsRequest,
-} from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { eventsOf } from '../support/e2e/events-client.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
+} from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { eventsOf } from '../support/e2e/events-client.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
 
 const fromTheStart = { start: { $case: 'earliest', value: {} }, filter: undefined } as const;
 

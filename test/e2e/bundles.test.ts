@@ -4,11 +4,11 @@ import { cpSync, existsSync, readdirSync, readFileSync, writeFileSync } from 'no
 import { isBuiltin } from 'node:module';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { commandNames } from '../../cli/command-table.js';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { run } from '../support/user-shell.js';
+import { commandNames } from '../../cli/command-table.ts';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { run } from '../support/user-shell.ts';
 
 const main = builtFile('cli/main.js');
 

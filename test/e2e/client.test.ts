@@ -1,9 +1,9 @@
 // Runs the exported client against a real site with TLS.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { connect, type SlipwayEvent } from '../../client/index.js';
-import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { prepareStack } from '../support/e2e/workspace.js';
+import { connect, type SlipwayEvent } from '../../client/index.ts';
+import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
 
 test('the client controls a fleet, and its subscription outlasts a frozen provisioner', async () => {
   const stack = await prepareStack({ nodes: 3 });

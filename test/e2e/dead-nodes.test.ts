@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { announce } from '../support/e2e/announce.js';
-import { droppingPort, silentPort } from '../support/e2e/black-holes.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
+import { announce } from '../support/e2e/announce.ts';
+import { droppingPort, silentPort } from '../support/e2e/black-holes.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
 
 test('90 of 100 announced nodes are dead: the 10 live ones are provisioned while calls to the others hang', async () => {
   const stack = await prepareKeylessStack({

@@ -4,13 +4,13 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { joinWords } from '../../shared/process/shell-words.js';
-import { processesWith } from '../support/e2e/processes.js';
-import { testHelper } from '../support/e2e/workspace.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { joinWords } from '../../shared/process/shell-words.ts';
+import { processesWith } from '../support/e2e/processes.ts';
+import { testHelper } from '../support/e2e/workspace.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
 
 interface Demo {
   readonly child: ChildProcess;

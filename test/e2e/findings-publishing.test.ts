@@ -1,6 +1,6 @@
 // Tests the findings whose advice differs on a site that publishes its profiles.
 
-import { defineCases, sharedScene } from '../support/e2e/findings/suite.js';
+import { defineCases, sharedScene } from '../support/e2e/findings/suite.ts';
 
 /** These cases need the whole site, and have other advice than on a site with files. */
 const afterRestore = ['RENEWAL_WAITING', 'CONTENT_UNKNOWN', 'TARGET_UNCHECKED', 'NOT_SEEN_SINCE_RESTORE'];

@@ -1,10 +1,10 @@
 // Tests every finding on a site whose profiles are files.
 
 import { describe, expect, test } from 'vitest';
-import { findingCodes } from '../../services/provisioner/monitoring/diagnosis/rules.js';
-import { cases } from '../support/e2e/findings/cases.js';
-import { defineScenarios } from '../support/e2e/findings/scenarios.js';
-import { defineCases, sharedScene } from '../support/e2e/findings/suite.js';
+import { findingCodes } from '../../services/provisioner/monitoring/diagnosis/rules.ts';
+import { cases } from '../support/e2e/findings/cases.ts';
+import { defineScenarios } from '../support/e2e/findings/scenarios.ts';
+import { defineCases, sharedScene } from '../support/e2e/findings/suite.ts';
 
 const scene = sharedScene({ isPublishing: false });
 

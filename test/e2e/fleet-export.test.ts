@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { prepareStack } from '../support/e2e/workspace.js';
+import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
 
 test("exports a site's call-home nodes under their profile, without a retired one", async () => {
   const stack = await prepareStack({ nodes: 3 });

@@ -6,23 +6,23 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { GapReason } from '../../shared/gen/slipway/provisioner/v1/events.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { GapReason } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 import {
   type LogStatus,
   ProvisionerServiceClient,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { startAnotherSwarm } from '../support/e2e/another-swarm.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { type Subscription, subscribe } from '../support/e2e/event-subscription.js';
-import { linesOf } from '../support/e2e/json-log.js';
-import { prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
-import { mayMount, SmallDisk } from '../support/small-disk.js';
-import { ChatRoom } from '../support/webhooks/chat-room.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { startAnotherSwarm } from '../support/e2e/another-swarm.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { type Subscription, subscribe } from '../support/e2e/event-subscription.ts';
+import { linesOf } from '../support/e2e/json-log.ts';
+import { prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.ts';
+import { mayMount, SmallDisk } from '../support/small-disk.ts';
+import { ChatRoom } from '../support/webhooks/chat-room.ts';
 
 const waitMs = 60_000;
 const wave = 20;

@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { peakMemoryMiB, processesWith } from '../support/e2e/processes.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { peakMemoryMiB, processesWith } from '../support/e2e/processes.ts';
+import { prepareStack, testHelper } from '../support/e2e/workspace.ts';
 
 /** The expected number of failed runs per reason with helpers/faulty-lines.sh. */
 const expectedFailures: Readonly<Record<string, number>> = {

@@ -1,12 +1,12 @@
 // Tests `slipway why` for a host whose run was in progress when the provisioner was killed.
 
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { announce } from '../support/e2e/announce.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
-import { FakeNodes } from '../support/fakes/fake-nodes.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { announce } from '../support/e2e/announce.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
+import { FakeNodes } from '../support/fakes/fake-nodes.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
 
 test('slipway why shows the interrupted run after the provisioner is killed and restarted', async () => {
   const stack = await prepareKeylessStack({ nodes: 1, helper: testHelper('stamped.sh') });

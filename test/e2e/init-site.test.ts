@@ -7,10 +7,10 @@ import { release } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { moveToFreePorts } from '../support/free-ports.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { moveToFreePorts } from '../support/free-ports.ts';
 
 test('the three commands confirm this machine and write only the site and its context', async () => {
   const root = testFolder();

@@ -2,16 +2,16 @@ import { randomBytes } from 'node:crypto';
 import { connect, createServer } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { NodeReport, ReportType } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { announce, connectRegistry, sendReport } from '../support/e2e/announce.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { failedRuns } from '../support/e2e/json-log.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
-import { FakeNodes } from '../support/fakes/fake-nodes.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { NodeReport, ReportType } from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { announce, connectRegistry, sendReport } from '../support/e2e/announce.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { failedRuns } from '../support/e2e/json-log.ts';
+import { listenAnywhere } from '../support/e2e/listen.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
+import { FakeNodes } from '../support/fakes/fake-nodes.ts';
 
 test('discovery rejects malformed reports and other nodes are still provisioned', async () => {
   const stack = await prepareKeylessStack({ nodes: 3, helper: testHelper('stamped.sh') });

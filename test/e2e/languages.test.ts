@@ -1,8 +1,8 @@
 import { spawnSync } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
 
 const lacksPython = spawnSync('python3', ['--version']).status !== 0;
 

@@ -7,10 +7,10 @@ import type { ClientHttp2Session } from 'node:http2';
 import { gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { ProvisionHostRequest } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { startPeer } from '../integration/peers.js';
-import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { ProvisionHostRequest } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { startPeer } from '../integration/peers.ts';
+import { prepareKeylessStack, testHelper } from '../support/e2e/workspace.ts';
 import {
   framed,
   healthCheck,
@@ -19,8 +19,8 @@ import {
   rawCall,
   rawSession,
   rawUnary,
-} from '../support/raw-http2.js';
-import { Site } from './agent/site.js';
+} from '../support/raw-http2.ts';
+import { Site } from './agent/site.ts';
 
 const heapCap = { NODE_OPTIONS: '--max-old-space-size=128' };
 

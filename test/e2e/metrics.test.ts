@@ -1,25 +1,25 @@
 // Checks the metrics that real processes expose, and that the shipped alerts and dashboard query them correctly.
 
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { exampleHelper, prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { exampleHelper, prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.ts';
 import {
   type Exposition,
   metricOf,
   readExposition,
   type Series,
   selectedFrom,
-} from '../support/queries/exposition.js';
-import { type Query, readQuery, type Selector } from '../support/queries/promql.js';
+} from '../support/queries/exposition.ts';
+import { type Query, readQuery, type Selector } from '../support/queries/promql.ts';
 import {
   alertRules,
   prometheusConfig,
   type ShippedQuery,
   shippedQueries,
-} from '../support/queries/shipped.js';
-import { Receiver } from '../support/webhooks/receiver.js';
+} from '../support/queries/shipped.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
 
 /** The public metrics and their types. Each also has the label `site`. */
 const expectedMetrics = {

@@ -5,10 +5,10 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, w
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { readFailedExitCode } from '../../services/provisioner/state/store/local/inspection/result.js';
-import { requiredGlibc } from '../../services/provisioner/state/store/local/lmdb-library.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { readFailedExitCode } from '../../services/provisioner/state/store/local/inspection/result.ts';
+import { requiredGlibc } from '../../services/provisioner/state/store/local/lmdb-library.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'slipway-glibc-'));
 const site = join(folder, 'site');

@@ -3,13 +3,13 @@
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { joinWords } from '../../shared/process/shell-words.js';
-import { patiently, productionSite } from '../support/e2e/production-site.js';
-import { startProcess } from '../support/e2e/site-processes.js';
-import { gitEnv, Repository } from '../support/git-repository.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { joinWords } from '../../shared/process/shell-words.ts';
+import { patiently, productionSite } from '../support/e2e/production-site.ts';
+import { startProcess } from '../support/e2e/site-processes.ts';
+import { gitEnv, Repository } from '../support/git-repository.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const guide = readFileSync(join(projectRoot(), 'docs/guides/change-the-fleet.md'), 'utf8');
 const section = guide.split(/^## /m).find((each) => each.startsWith('Apply from a pipeline')) ?? '';

@@ -7,15 +7,15 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
 import {
   loseAndRestore,
   nodeName,
   openWithNode,
   patiently,
   productionSite,
-} from '../support/e2e/production-site.js';
-import { startService } from '../support/e2e/site-processes.js';
+} from '../support/e2e/production-site.ts';
+import { startService } from '../support/e2e/site-processes.ts';
 
 /** Gives a site a chat webhook for problems and bindings. Returns a function that returns all posted text. */
 async function addChat(directory: string): Promise<() => string> {

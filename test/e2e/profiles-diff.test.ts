@@ -1,10 +1,10 @@
 // Runs `slipway profiles diff` with the stored inputs of a real provisioner.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../client/index.js';
-import { operate, operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { oneProfile, writeProfiles } from '../support/profiles.js';
+import { connect } from '../../client/index.ts';
+import { operate, operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { oneProfile, writeProfiles } from '../support/profiles.ts';
 
 test("uses the fleet's stored inputs, and the rows once the provisioner has stopped", async () => {
   const stack = await prepareStack({ nodes: 3 });

@@ -4,11 +4,11 @@ import { execFileSync } from 'node:child_process';
 import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, test, vi } from 'vitest';
-import { routes } from '../support/e2e/node-keys/machine.js';
-import { ProfiledNode, profilesOnly, sshCertificateFile } from '../support/e2e/node-keys/profiled-node.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { KeySite } from '../support/e2e/node-keys/site.js';
-import { MovableClock } from '../support/movable-clock.js';
+import { routes } from '../support/e2e/node-keys/machine.ts';
+import { ProfiledNode, profilesOnly, sshCertificateFile } from '../support/e2e/node-keys/profiled-node.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { KeySite } from '../support/e2e/node-keys/site.ts';
+import { MovableClock } from '../support/movable-clock.ts';
 
 // The tests mostly wait for the agents' file scans.
 vi.setConfig({ maxConcurrency: 16, testTimeout: 300_000 });

@@ -5,10 +5,10 @@ import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSyn
 import { type AddressInfo, createServer } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { snapshot } from '../support/directory-snapshot.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { Service } from './agent/site.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { snapshot } from '../support/directory-snapshot.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { Service } from './agent/site.ts';
 
 const extended = { tags: 'extended' };
 

@@ -3,13 +3,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { quoteWord } from '../../shared/process/shell-words.js';
-import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { launchNode } from '../support/e2e/lone-node.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { quoteWord } from '../../shared/process/shell-words.ts';
+import { fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { launchNode } from '../support/e2e/lone-node.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { prepareStack, testHelper } from '../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 test('reprovisions, restarts and shuts down nodes from their records after a restart', {
   timeout: 300_000,

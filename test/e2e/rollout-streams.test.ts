@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { collect, KeySite } from '../support/e2e/node-keys/site.js';
+import { collect, KeySite } from '../support/e2e/node-keys/site.ts';
 
 const slowly = { timeout: 200_000, interval: 1_000 };
 

@@ -1,11 +1,11 @@
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { announce } from '../support/e2e/announce.js';
-import { untilCommitted } from '../support/e2e/confirmed.js';
-import { nodesOnDisk } from '../support/e2e/nodes-on-disk.js';
-import { prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.js';
-import { FakeNodes } from '../support/fakes/fake-nodes.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { announce } from '../support/e2e/announce.ts';
+import { untilCommitted } from '../support/e2e/confirmed.ts';
+import { nodesOnDisk } from '../support/e2e/nodes-on-disk.ts';
+import { prepareKeylessStack, prepareStack, testHelper } from '../support/e2e/workspace.ts';
+import { FakeNodes } from '../support/fakes/fake-nodes.ts';
 
 const cleanExit = { code: 0, signal: null };
 const nodes = 100;

@@ -5,13 +5,13 @@ import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { descendantsOf } from '../bench/process/usage.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { Service, Site } from './agent/site.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { descendantsOf } from '../bench/process/usage.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { prepareStack, testHelper } from '../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { Service, Site } from './agent/site.ts';
 
 const signals = ['SIGHUP', 'SIGUSR1', 'SIGUSR2'] as const;
 

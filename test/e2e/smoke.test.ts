@@ -2,8 +2,8 @@
 
 import { execFile } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { processesWith } from '../support/e2e/processes.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { processesWith } from '../support/e2e/processes.ts';
 
 test('npm run demo confirms all 25 nodes and leaves no process behind', async ({ signal }) => {
   const { error, output } = await new Promise<{ error: Error | null; output: string }>((resolve) => {

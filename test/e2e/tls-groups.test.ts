@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
-import { untilCommitted } from '../support/e2e/confirmed.js';
-import { prepareStack } from '../support/e2e/workspace.js';
+import { untilCommitted } from '../support/e2e/confirmed.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
 
 test('services negotiate only the groups in tls.groups, even if the peer prefers another', async () => {
   const stack = await prepareStack({

@@ -3,9 +3,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, test } from 'vitest';
-import { Machine, routes } from '../support/e2e/node-keys/machine.js';
-import { eventually } from '../support/e2e/node-keys/program.js';
-import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.js';
+import { Machine, routes } from '../support/e2e/node-keys/machine.ts';
+import { eventually } from '../support/e2e/node-keys/program.ts';
+import { collect, KeySite, type Settings } from '../support/e2e/node-keys/site.ts';
 
 const allRoutes = { ...routes, 'check-in': { call_home: true, call_home_keep_open: false } };
 

@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { formatTable, missingCells, readResults } from './results.js';
+import { formatTable, missingCells, readResults } from './results.ts';
 
 const reportOption = '--outputFile.json=';
 

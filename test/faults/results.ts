@@ -1,7 +1,7 @@
 // Reads the result of each matrix cell from vitest's JSON report, and formats the results as a table.
 
 import * as z from 'zod';
-import { cellName, type FaultName, type FaultStep, faults, steps } from './table.js';
+import { cellName, type FaultName, type FaultStep, faults, steps } from './table.ts';
 
 /** A skipped test counts as `missing`. */
 type CellResult = 'ok' | 'FAILED' | 'missing';

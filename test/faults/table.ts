@@ -1,7 +1,7 @@
 // The failure matrix: the expected result of each fault at each step of a run. matrix/ tests every cell.
 // README.md in this folder describes the faults.
 
-import type { OutcomeKind } from '../../services/provisioner/model/outcome.js';
+import type { OutcomeKind } from '../../services/provisioner/model/outcome.ts';
 
 /** The steps of a run, in order. SHUTDOWN replaces the final steps if the helper requests it. */
 export const steps = [

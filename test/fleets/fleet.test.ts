@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { profileProblems } from '../support/e2e/profile-on-disk.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { size } from './sizes.js';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { credentialProblems } from '../support/e2e/credentials-on-disk.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { profileProblems } from '../support/e2e/profile-on-disk.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { size } from './sizes.ts';
 
 /** About ten times the duration on two idle cores. */
 const timeoutMs = 360_000;

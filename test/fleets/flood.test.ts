@@ -3,12 +3,12 @@
 import { randomBytes, randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { openCompactToken } from '../support/e2e/compact-tokens.js';
-import { untilConfirmed } from '../support/e2e/confirmed.js';
-import { linesOf } from '../support/e2e/json-log.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { encode, RefusedCall } from '../support/e2e/raw-grpc.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { openCompactToken } from '../support/e2e/compact-tokens.ts';
+import { untilConfirmed } from '../support/e2e/confirmed.ts';
+import { linesOf } from '../support/e2e/json-log.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { encode, RefusedCall } from '../support/e2e/raw-grpc.ts';
 import {
   DiscoveryObserver,
   fleetToken,
@@ -16,9 +16,9 @@ import {
   registryAt,
   reportBytes,
   signEnvelope,
-} from '../support/e2e/raw-reports.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { SiteKeys } from '../support/site-keys.js';
+} from '../support/e2e/raw-reports.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { SiteKeys } from '../support/site-keys.ts';
 
 const nodes = 100;
 /** The flood lasts ten seconds if the machine keeps up. */

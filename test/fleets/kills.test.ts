@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.js';
-import { credentialProblems } from '../support/e2e/credentials-on-disk.js';
-import { linesOf } from '../support/e2e/json-log.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { profileProblems } from '../support/e2e/profile-on-disk.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import type { NodeOnDisk } from '../support/node-state/read-node-state.js';
-import { size } from './sizes.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { untilCommitted, untilConfigured } from '../support/e2e/confirmed.ts';
+import { credentialProblems } from '../support/e2e/credentials-on-disk.ts';
+import { linesOf } from '../support/e2e/json-log.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { profileProblems } from '../support/e2e/profile-on-disk.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import type { NodeOnDisk } from '../support/node-state/read-node-state.ts';
+import { size } from './sizes.ts';
 
 /** About ten times the duration on two idle cores. */
 const timeoutMs = 360_000;

@@ -1,13 +1,13 @@
 // Overloads discovery with simultaneous reports, each on its own TLS connection, before and after killing it.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import { ReportingFleet } from '../bench/overload/fleet.js';
-import { Observer } from '../bench/overload/observer.js';
-import type { Phase } from '../bench/overload/phase.js';
-import { probeNames } from '../bench/programs/probes.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { size } from './sizes.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import { ReportingFleet } from '../bench/overload/fleet.ts';
+import { Observer } from '../bench/overload/observer.ts';
+import type { Phase } from '../bench/overload/phase.ts';
+import { probeNames } from '../bench/programs/probes.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { size } from './sizes.ts';
 
 const nodes = size('FLEET_NODES', 1_000);
 

@@ -3,14 +3,14 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../cli/demo/launch/stack.js';
-import { until } from '../../cli/demo/launch/until.js';
-import { quoteWord } from '../../shared/process/shell-words.js';
-import { type FleetJson, fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.js';
-import { prepareStack, testHelper } from '../support/e2e/workspace.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { size } from './sizes.js';
+import type { Stack } from '../../cli/demo/launch/stack.ts';
+import { until } from '../../cli/demo/launch/until.ts';
+import { quoteWord } from '../../shared/process/shell-words.ts';
+import { type FleetJson, fleetOf, operate, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { nodesOnDisk, stateProblems } from '../support/e2e/nodes-on-disk.ts';
+import { prepareStack, testHelper } from '../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { size } from './sizes.ts';
 
 const nodes = size('RECORDS_NODES', 1_000);
 

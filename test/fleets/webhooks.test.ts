@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { untilConfigured } from '../support/e2e/confirmed.js';
-import { operate, operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { prepareStack } from '../support/e2e/workspace.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.js';
+import { untilConfigured } from '../support/e2e/confirmed.ts';
+import { operate, operatorEnvironment } from '../support/e2e/fleet-command.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
+import { expectWholeLog, makeUnreliable, untilUnanswered } from '../support/webhooks/unreliable.ts';
 
 const nodes = 60;
 

@@ -16,20 +16,20 @@ import {
   discoveryAccess,
   registryAccess,
   tunnelAccess,
-} from '../../services/discovery/api/access.js';
-import { agentAccess } from '../../services/mock-node/api/access.js';
-import { rpcs } from '../../services/provisioner/api/rpcs.js';
-import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import type { Access } from '../../shared/grpc/server/access.js';
-import { refusalAccess } from '../../shared/refusals/refusal-service.js';
-import { type Role, roles } from '../../shared/tls/roles.js';
-import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { TlsFolder } from '../support/tls-folder.js';
-import { startDiscovery } from './discovery-support.js';
-import { NodeClient, newRun, startMockNode, temporaryFolder } from './mock-node-support.js';
-import { Site } from './provisioner-support.js';
-import { ofService, TestSite } from './tls-support.js';
+} from '../../services/discovery/api/access.ts';
+import { agentAccess } from '../../services/mock-node/api/access.ts';
+import { rpcs } from '../../services/provisioner/api/rpcs.ts';
+import { NodeReport, ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { fromServiceError, type RpcError } from '../../shared/grpc/errors.ts';
+import type { Access } from '../../shared/grpc/server/access.ts';
+import { refusalAccess } from '../../shared/refusals/refusal-service.ts';
+import { type Role, roles } from '../../shared/tls/roles.ts';
+import { dayMs, makeAuthority, makeCertificate, type TestCertificate } from '../support/certificates.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
+import { startDiscovery } from './discovery-support.ts';
+import { NodeClient, newRun, startMockNode, temporaryFolder } from './mock-node-support.ts';
+import { Site } from './provisioner-support.ts';
+import { ofService, TestSite } from './tls-support.ts';
 
 /** The allowed roles, a signed report (TOKEN), a proof of the secret (PROOF), or no requirement (OPEN). */
 type Requirement = readonly Role[] | 'TOKEN' | 'PROOF' | 'OPEN';

@@ -1,11 +1,11 @@
 // Reports activation failures to a real provisioner with a real event log, across restarts.
 
 import { expect, it } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
-import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { contractClient } from './provisioner-client.js';
+import { systemClock } from '../../shared/async/clock.ts';
+import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { contractClient } from './provisioner-client.ts';
 import {
   metric,
   provisionedEvent,
@@ -13,7 +13,7 @@ import {
   sighting,
   startDiscovery,
   startNodes,
-} from './provisioner-support.js';
+} from './provisioner-support.ts';
 
 const message = 'hooks.activate exited with code 1\nnginx: [emerg] unknown directive';
 const rolledBack = { confirmation: 'CONFIRMATION_ACTIVATION_FAILED', activation_message: message };

@@ -6,12 +6,12 @@ import { createServer } from 'node:https';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { httpGet } from '../../services/agent/managed/http-get.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { makeAuthority, makeCertificate } from '../support/certificates.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { httpGet } from '../../services/agent/managed/http-get.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { makeAuthority, makeCertificate } from '../support/certificates.ts';
+import { listenAnywhere } from '../support/e2e/listen.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const damaged = '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n';
 

@@ -6,8 +6,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { alertRules } from '../support/queries/shipped.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { alertRules } from '../support/queries/shipped.ts';
 
 const promtool = spawnSync('promtool', ['--version']).error === undefined;
 if (!promtool) process.stderr.write('promtool is not installed: skipping the alert rule tests.\n');

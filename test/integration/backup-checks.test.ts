@@ -12,12 +12,12 @@ import {
 import { basename, join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
-import { createApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { publishRevision, storesOf } from '../support/backup-suite.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { editSettings, otherKey, siteWithStoredSecret } from '../support/secret-site.js';
+import { createApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { publishRevision, storesOf } from '../support/backup-suite.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { editSettings, otherKey, siteWithStoredSecret } from '../support/secret-site.ts';
 
 const remove = (name: string) => (site: string) => rmSync(join(site, name));
 const replace = (name: string, text: string) => (site: string) => writeFileSync(join(site, name), text);

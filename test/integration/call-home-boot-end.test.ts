@@ -2,12 +2,12 @@
 
 import { credentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
-import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.js';
-import { newBootId, parseIdentity } from '../../shared/model/identity.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { freePort } from '../support/free-ports.js';
-import { startDiscovery } from './discovery-support.js';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.ts';
+import { CallHomeRegistry } from '../../shared/agent/call-home/call-home-registry.ts';
+import { newBootId, parseIdentity } from '../../shared/model/identity.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { freePort } from '../support/free-ports.ts';
+import { startDiscovery } from './discovery-support.ts';
 
 /** Reports STARTUP and ends the boot at the given point. The node's clock stands still, so no timeout ends a wait. */
 async function endBoot(point: 'BEFORE_HELLO' | 'AFTER_HELLO', { crash = false } = {}) {

@@ -1,12 +1,12 @@
 // Tests operator commands and keepalives of call-home nodes, with discovery, a provisioner and mock nodes in this process.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Registry } from '../../services/discovery/registry/registry.js';
-import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { startDiscovery } from './discovery-support.js';
-import { startMockNode } from './mock-node-support.js';
-import { Site } from './provisioner-support.js';
+import { Registry } from '../../services/discovery/registry/registry.ts';
+import { CallHomeClient } from '../../shared/agent/call-home/call-home-client.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { startDiscovery } from './discovery-support.ts';
+import { startMockNode } from './mock-node-support.ts';
+import { Site } from './provisioner-support.ts';
 
 async function start(flags: readonly string[], helperReply?: string) {
   const { addresses } = await startDiscovery({ max_streams: 1, interval: '1s', report_interval: '1s' });

@@ -12,7 +12,7 @@ import {
   status,
 } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodeRow } from '../../cli/commands/nodes/rows.js';
+import { nodeRow } from '../../cli/commands/nodes/rows.ts';
 import {
   type CallHomeRequest,
   type CallHomeResponse,
@@ -23,16 +23,16 @@ import {
   NodeTunnelServiceClient,
   NodeTunnelServiceService,
   type OpenTunnelResponse,
-} from '../../shared/gen/slipway/discovery/v1/call_home.js';
-import { ListNodesRequest } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { frameOf, maxFrameBytes, maxTunnelsPerStream } from '../../shared/tunnel/protocol.js';
-import type { TestCertificate } from '../support/certificates.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { plainView } from '../support/views.js';
-import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
+} from '../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { ListNodesRequest } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { fromServiceError, type RpcError } from '../../shared/grpc/errors.ts';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
+import { frameOf, maxFrameBytes, maxTunnelsPerStream } from '../../shared/tunnel/protocol.ts';
+import type { TestCertificate } from '../support/certificates.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { plainView } from '../support/views.ts';
+import { bootCertificate, Site, signed, TokenKey } from './discovery-site.ts';
 import {
   captureReport,
   discoveryClient,
@@ -40,8 +40,8 @@ import {
   registryClient,
   startDiscovery,
   Watch,
-} from './discovery-support.js';
-import { startMockNode, startRegistry, temporaryFolder } from './mock-node-support.js';
+} from './discovery-support.ts';
+import { startMockNode, startRegistry, temporaryFolder } from './mock-node-support.ts';
 
 /** Records a stream's messages and its end. */
 function record<Req, Res>(call: ClientDuplexStream<Req, Res>) {

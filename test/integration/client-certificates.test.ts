@@ -3,27 +3,27 @@
 import { X509Certificate } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { connect, type EventsOptions } from '../../client/index.js';
-import { provisioningEventService } from '../../services/provisioner/api/events-service.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { connect, type EventsOptions } from '../../client/index.ts';
+import { provisioningEventService } from '../../services/provisioner/api/events-service.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { GetFleetTotalsResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   PauseResponse,
   ProvisionerServiceService,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
-import { startServer } from '../../shared/grpc/server/server.js';
-import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { RevokedKeys } from '../../shared/tls/revoked-keys.js';
-import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { dayMs, type TestCertificate, type TestCertificateOptions } from '../support/certificates.js';
-import { FakeEventLog, plain } from '../support/fakes/fake-event-log.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { TlsFolder } from '../support/tls-folder.js';
-import { hold, ofService, TestSite } from './tls-support.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.ts';
+import { startServer } from '../../shared/grpc/server/server.ts';
+import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { RevokedKeys } from '../../shared/tls/revoked-keys.ts';
+import { defaultRolePatterns } from '../../shared/tls/roles.ts';
+import { keySha256 } from '../../shared/trust/ca-pin.ts';
+import { dayMs, type TestCertificate, type TestCertificateOptions } from '../support/certificates.ts';
+import { FakeEventLog, plain } from '../support/fakes/fake-event-log.ts';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
+import { hold, ofService, TestSite } from './tls-support.ts';
 
 vi.setConfig({ testTimeout: 90_000 });
 const patience = { timeout: 30_000 };

@@ -8,23 +8,23 @@ import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { type ConnectOptions, connect, type EventsOptions, positionFile } from '../../client/index.js';
-import { Transport } from '../../client/transport.js';
-import { watchEvents } from '../../client/watch.js';
-import { EventFilter } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
+import { type ConnectOptions, connect, type EventsOptions, positionFile } from '../../client/index.ts';
+import { Transport } from '../../client/transport.ts';
+import { watchEvents } from '../../client/watch.ts';
+import { EventFilter } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   GetStatusResponse,
   type ListHostsRequest,
   ListHostsResponse,
   PauseResponse,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { plain } from '../support/fakes/fake-event-log.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { FaultProxy } from '../support/fault-proxy.js';
-import { serveEvents } from './events-support.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { plain } from '../support/fakes/fake-event-log.ts';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { FaultProxy } from '../support/fault-proxy.ts';
+import { serveEvents } from './events-support.ts';
 
 function clientOf(provisioner: ConnectOptions['provisioner'], options: ConnectOptions = {}) {
   const client = connect({ provisioner, insecure: true, env: {}, onWarning: () => {}, ...options });

@@ -2,11 +2,11 @@
 
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { LiveProvisioners } from '../../services/discovery/registry/provisioners.js';
-import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/cycle/sightings/copy-guard.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
+import { LiveProvisioners } from '../../services/discovery/registry/provisioners.ts';
+import { CopyGuard, type SendHeartbeat } from '../../services/provisioner/cycle/sightings/copy-guard.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
 
 async function discovery(uptimeMs = 60_000, usesNodeKeys = true) {
   const clock = new FakeClock();

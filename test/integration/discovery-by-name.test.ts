@@ -2,9 +2,9 @@
 
 import { ServerCredentials } from '@grpc/grpc-js';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeAuthority, makeCertificate } from '../support/certificates.js';
-import { TlsFolder } from '../support/tls-folder.js';
-import { Site, startDiscovery } from './provisioner-support.js';
+import { makeAuthority, makeCertificate } from '../support/certificates.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
+import { Site, startDiscovery } from './provisioner-support.ts';
 
 const authority = await makeAuthority();
 const usages = ['serverAuth', 'clientAuth'] as const;

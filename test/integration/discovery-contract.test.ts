@@ -4,9 +4,9 @@
 import { credentials, loadPackageDefinition, type ServiceClientConstructor, status } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { expect, onTestFinished, test } from 'vitest';
-import { newBootId, newRunId } from '../../shared/model/identity.js';
-import { bootCertificate, signed } from './discovery-site.js';
-import { startDiscovery } from './discovery-support.js';
+import { newBootId, newRunId } from '../../shared/model/identity.ts';
+import { bootCertificate, signed } from './discovery-site.ts';
+import { startDiscovery } from './discovery-support.ts';
 
 type Message = Record<string, unknown>;
 type Call = (request: Message, callback: (error: Error | null, response: Message) => void) => void;

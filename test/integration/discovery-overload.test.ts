@@ -3,12 +3,12 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { identityOf } from '../../services/mock-node/swarm/names.js';
-import { Reporter } from '../../shared/agent/reports/reporter.js';
-import { newBootId } from '../../shared/model/identity.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { CoarseClock } from '../support/fakes/coarse-clock.js';
-import { SimulatedDiscovery } from './simulated-discovery.js';
+import { identityOf } from '../../services/mock-node/swarm/names.ts';
+import { Reporter } from '../../shared/agent/reports/reporter.ts';
+import { newBootId } from '../../shared/model/identity.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { CoarseClock } from '../support/fakes/coarse-clock.ts';
+import { SimulatedDiscovery } from './simulated-discovery.ts';
 
 const nodes = 4_000;
 

@@ -4,9 +4,9 @@ import { once } from 'node:events';
 import { connect } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { NodeReport } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { parseHostPort } from '../../shared/net/addresses.js';
-import { freePort } from '../support/free-ports.js';
+import { NodeReport } from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { parseHostPort } from '../../shared/net/addresses.ts';
+import { freePort } from '../support/free-ports.ts';
 import {
   captureReport,
   discoveryClient,
@@ -16,7 +16,7 @@ import {
   startBlackHole,
   startDiscovery,
   Watch,
-} from './discovery-support.js';
+} from './discovery-support.ts';
 
 describe('a rejected report', () => {
   it('names the invalid fields', async () => {

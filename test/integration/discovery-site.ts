@@ -5,22 +5,22 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
-import type { ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { TlsFiles } from '../../shared/tls/tls-files.js';
-import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
-import { rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { parseSigningKey } from '../../shared/trust/signing-key.js';
+import { systemClock } from '../../shared/async/clock.ts';
+import type { ReportRequest } from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { TlsFiles } from '../../shared/tls/tls-files.ts';
+import { mintProvisioningToken } from '../../shared/trust/mint-provisioning-token.ts';
+import { rawPublicKey } from '../../shared/trust/raw-keys.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { parseSigningKey } from '../../shared/trust/signing-key.ts';
 import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
   type TestCertificateOptions,
-} from '../support/certificates.js';
-import { TlsFolder } from '../support/tls-folder.js';
+} from '../support/certificates.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
 
 const both = ['serverAuth', 'clientAuth'] as const;
 

@@ -9,33 +9,33 @@ import {
   type ServiceError,
 } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { createApp, type DiscoveryApp } from '../../services/discovery/app.js';
-import { discoverySchema } from '../../services/discovery/config.js';
-import type { Dependencies } from '../../services/discovery/discovery.js';
+import { createApp, type DiscoveryApp } from '../../services/discovery/app.ts';
+import { discoverySchema } from '../../services/discovery/config.ts';
+import type { Dependencies } from '../../services/discovery/discovery.ts';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,
   type WatchNodesRequest,
   type WatchNodesResponse,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   NodeRegistryServiceClient,
   NodeReport,
   type ReportResponse,
   ReportType,
-} from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { type IdentifyResponse, NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { unary, unimplemented } from '../../shared/grpc/server/handler.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
-import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { newBootId } from '../../shared/model/identity.js';
-import { parseHostPort } from '../../shared/net/addresses.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
-import type { TestCertificate } from '../support/certificates.js';
-import { signed } from './discovery-site.js';
-import { open } from './grpc-support.js';
+} from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { type IdentifyResponse, NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { unary, unimplemented } from '../../shared/grpc/server/handler.ts';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.ts';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { newBootId } from '../../shared/model/identity.ts';
+import { parseHostPort } from '../../shared/net/addresses.ts';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.ts';
+import type { TestCertificate } from '../support/certificates.ts';
+import { signed } from './discovery-site.ts';
+import { open } from './grpc-support.ts';
 
 const loopback = { trust_advertised_host: true, node_networks: ['127.0.0.0/8'] } as const;
 

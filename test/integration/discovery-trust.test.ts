@@ -6,21 +6,21 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { newBootId } from '../../shared/model/identity.js';
-import { parseHostPort } from '../../shared/net/addresses.js';
-import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { makeAuthority } from '../support/certificates.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { freePort } from '../support/free-ports.js';
-import { bootCertificate, Site, signed, TokenKey } from './discovery-site.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { newBootId } from '../../shared/model/identity.ts';
+import { parseHostPort } from '../../shared/net/addresses.ts';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
+import { makeAuthority } from '../support/certificates.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { freePort } from '../support/free-ports.ts';
+import { bootCertificate, Site, signed, TokenKey } from './discovery-site.ts';
 import {
   captureReport,
   discoveryClient,
@@ -31,7 +31,7 @@ import {
   startDiscovery,
   startRelay,
   Watch,
-} from './discovery-support.js';
+} from './discovery-support.ts';
 
 /** Starts discovery with TLS and an open watch. Returns factories for nodes with signed reports. */
 async function setUp(settings: Readonly<Record<string, unknown>> = {}) {

@@ -9,10 +9,10 @@ import {
 } from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
 import { describe, expect, it } from 'vitest';
-import type { ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { freePort } from '../support/free-ports.js';
-import { discoveryClient, Reporter, registryClient, startDiscovery, Watch } from './discovery-support.js';
+import type { ListNodesResponse } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { freePort } from '../support/free-ports.ts';
+import { discoveryClient, Reporter, registryClient, startDiscovery, Watch } from './discovery-support.ts';
 
 /** Returns the grpc.health.v1 status of a service. */
 function healthOf(address: string, name: string): Promise<string> {

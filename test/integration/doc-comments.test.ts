@@ -1,8 +1,8 @@
 // Tests the parser with which the manual's tables are generated from doc comments.
 
 import { expect, test } from 'vitest';
-import { connect } from '../../client/connect.js';
-import { membersOf, parseMembers } from '../docs/doc-comments.js';
+import { connect } from '../../client/connect.ts';
+import { membersOf, parseMembers } from '../docs/doc-comments.ts';
 
 test('reads members and comments that span several lines', () => {
   const source = `export interface Api {

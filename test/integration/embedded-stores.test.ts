@@ -1,5 +1,5 @@
 // Runs the store conformance suite against the embedded stores.
 
-import { describeStores } from '../support/store-suite.js';
+import { describeStores } from '../support/store-suite.ts';
 
 describeStores('embedded', async () => undefined);

@@ -4,7 +4,7 @@ import { readdirSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import type { ServiceDefinition } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { GetHostResponse, type MessageFns } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { GetHostResponse, type MessageFns } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 
 const root = fileURLToPath(new URL('../../shared/gen/', import.meta.url));
 const files = readdirSync(root, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'));

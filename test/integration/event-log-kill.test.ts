@@ -7,11 +7,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { EventLog } from '../../services/provisioner/state/events/log/event-log.js';
-import { openStore } from '../../services/provisioner/state/store/local/open.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
+import { EventLog } from '../../services/provisioner/state/events/log/event-log.ts';
+import { openStore } from '../../services/provisioner/state/store/local/open.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { Event } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
 
 const kills = Math.ceil(20 / Number(process.env.KILL_STRIDE ?? 1));
 const writer = fileURLToPath(new URL('./event-log-writer.ts', import.meta.url));

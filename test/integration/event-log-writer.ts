@@ -1,12 +1,12 @@
 // Child process for event-log-kill.test.ts: writes events until it is killed, and prints each committed sequence
 // number. Usage: event-log-writer.ts DATA_DIR
 
-import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import { EventLog } from '../../services/provisioner/state/events/log/event-log.js';
-import { openStore } from '../../services/provisioner/state/store/local/open.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { event } from '../support/provisioning-events.js';
+import { eventEncoder } from '../../services/provisioner/api/convert-event.ts';
+import { EventLog } from '../../services/provisioner/state/events/log/event-log.ts';
+import { openStore } from '../../services/provisioner/state/store/local/open.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { event } from '../support/provisioning-events.ts';
 
 const [dataDir = ''] = process.argv.slice(2);
 const log = silentLogger();

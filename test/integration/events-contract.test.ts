@@ -3,12 +3,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { maxWatches } from '../../services/provisioner/api/rpcs.js';
-import { StoreError } from '../../services/provisioner/state/store/log-store.js';
-import { newRunId } from '../../shared/model/identity.js';
-import { plain } from '../support/fakes/fake-event-log.js';
-import { FaultProxy } from '../support/fault-proxy.js';
-import { eventsClient, type Message, serveEvents } from './events-support.js';
+import { maxWatches } from '../../services/provisioner/api/rpcs.ts';
+import { StoreError } from '../../services/provisioner/state/store/log-store.ts';
+import { newRunId } from '../../shared/model/identity.ts';
+import { plain } from '../support/fakes/fake-event-log.ts';
+import { FaultProxy } from '../support/fault-proxy.ts';
+import { eventsClient, type Message, serveEvents } from './events-support.ts';
 
 const runId = newRunId();
 

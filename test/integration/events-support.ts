@@ -12,12 +12,12 @@ import { onTestFinished } from 'vitest';
 import {
   type EventsService,
   provisioningEventService,
-} from '../../services/provisioner/api/events-service.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeEventLog } from '../support/fakes/fake-event-log.js';
+} from '../../services/provisioner/api/events-service.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { FakeEventLog } from '../support/fakes/fake-event-log.ts';
 
 export type Message = Record<string, unknown>;
 

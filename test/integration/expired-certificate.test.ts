@@ -8,13 +8,13 @@ import {
 } from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { freePort } from '../support/free-ports.js';
-import { TlsFolder } from '../support/tls-folder.js';
-import { startDiscovery } from './discovery-support.js';
-import { metric, Site } from './provisioner-support.js';
-import { ofService, TestSite } from './tls-support.js';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { freePort } from '../support/free-ports.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
+import { startDiscovery } from './discovery-support.ts';
+import { metric, Site } from './provisioner-support.ts';
+import { ofService, TestSite } from './tls-support.ts';
 
 const hourMs = 3_600_000;
 const pollOptions = { timeout: 60_000, interval: 50 };

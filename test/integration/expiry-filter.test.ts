@@ -1,17 +1,17 @@
 // Tests the expiry filter from the CLI and the client to the real handlers, and against a provisioner that ignores it.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../client/index.js';
-import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.js';
-import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
+import { connect } from '../../client/index.ts';
+import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.ts';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.ts';
 import type {
   GetFleetTotalsRequest,
   ListNodeRecordsRequest,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { sourcesOf } from '../support/diagnosis.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { nodeRecord } from '../support/node-records.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { sourcesOf } from '../support/diagnosis.ts';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { nodeRecord } from '../support/node-records.ts';
 
 const inDays = (days: number) => Date.now() + days * 86_400_000;
 

@@ -7,17 +7,17 @@ import {
   IdentifyResponse,
   NodeAgentServiceClient,
   NodeAgentServiceService,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { startServer } from '../../shared/grpc/server/server.js';
-import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { makeCertificate } from '../support/certificates.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { agentServing, open } from './grpc-support.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { startServer } from '../../shared/grpc/server/server.ts';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { makeCertificate } from '../support/certificates.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { agentServing, open } from './grpc-support.ts';
 
 const cases: readonly [string, () => Promise<ServerCredentials | undefined>, () => ChannelCredentials][] = [
   ['without TLS', async () => undefined, () => credentials.createInsecure()],

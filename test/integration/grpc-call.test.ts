@@ -5,13 +5,13 @@ import { connect, createServer, type Socket } from 'node:net';
 import { promisify } from 'node:util';
 import { credentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { startTestServer } from './grpc-support.js';
+import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { startTestServer } from './grpc-support.ts';
 
 const log = silentLogger();
 

@@ -4,15 +4,15 @@
 import { connect, type Socket } from 'node:net';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { ipTarget } from '../support/ip-target.js';
-import { startTestServer } from './grpc-support.js';
-import { startPeer } from './peers.js';
+import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { startTestServer } from './grpc-support.ts';
+import { startPeer } from './peers.ts';
 
 function clientOf(address: string): NodeAgentServiceClient {
   return new NodeAgentServiceClient(ipTarget(address), insecureNodeCredentials(), nodeChannelOptions);

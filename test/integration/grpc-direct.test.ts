@@ -8,14 +8,14 @@ import { gzipSync } from 'node:zlib';
 import { Client, Metadata, status } from '@grpc/grpc-js';
 import { StreamDecoder } from '@grpc/grpc-js/build/src/stream-decoder.js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { describeCallFailure } from '../../shared/grpc/client/describe-failure.js';
-import { DirectConnection } from '../../shared/grpc/client/direct/connection.js';
-import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { RpcError, toStatus } from '../../shared/grpc/errors.js';
-import { ipTarget } from '../support/ip-target.js';
-import { startPeer } from './peers.js';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { describeCallFailure } from '../../shared/grpc/client/describe-failure.ts';
+import { DirectConnection } from '../../shared/grpc/client/direct/connection.ts';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { RpcError, toStatus } from '../../shared/grpc/errors.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { startPeer } from './peers.ts';
 
 type Answer = (stream: ServerHttp2Stream, headers: IncomingHttpHeaders) => void;
 

@@ -8,13 +8,13 @@ import {
   NodeDiscoveryServiceService,
   WatchNodesRequest,
   type WatchNodesResponse,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { IdentifyResponse, type NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { fromServiceError, RpcError } from '../../shared/grpc/errors.js';
-import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
-import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { numbered, numberOf, startTestServer, untilStable } from './grpc-support.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { IdentifyResponse, type NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { fromServiceError, RpcError } from '../../shared/grpc/errors.ts';
+import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.ts';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
+import { numbered, numberOf, startTestServer, untilStable } from './grpc-support.ts';
 
 const log = silentLogger();
 const request = WatchNodesRequest.fromPartial({});

@@ -5,25 +5,25 @@ import { connect as connectHttp2 } from 'node:http2';
 import { connect, createServer, type Socket } from 'node:net';
 import { Server, ServerCredentials, status } from '@grpc/grpc-js';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   GetInventoryResponse,
   IdentifyResponse,
   NodeAgentServiceClient,
   NodeAgentServiceService,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { AuthorisedStreams } from '../../shared/grpc/server/authorised-streams.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { Injectors } from '../../shared/grpc/server/injectors.js';
-import { type RunningServer, startServer } from '../../shared/grpc/server/server.js';
-import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { ipTarget } from '../support/ip-target.js';
-import { open } from './grpc-support.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { AuthorisedStreams } from '../../shared/grpc/server/authorised-streams.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { Injectors } from '../../shared/grpc/server/injectors.ts';
+import { type RunningServer, startServer } from '../../shared/grpc/server/server.ts';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { makeCertificate, type TestCertificate } from '../support/certificates.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { open } from './grpc-support.ts';
 
 let certificates: [TestCertificate, TestCertificate];
 

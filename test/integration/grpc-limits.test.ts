@@ -5,12 +5,12 @@ import { networkInterfaces } from 'node:os';
 import { deflateSync, gzipSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { serverStream, unary } from '../../shared/grpc/server/handler.js';
-import { type StartServerOptions, startServer } from '../../shared/grpc/server/server.js';
-import { formatHostPort } from '../../shared/net/addresses.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
+import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { serverStream, unary } from '../../shared/grpc/server/handler.ts';
+import { type StartServerOptions, startServer } from '../../shared/grpc/server/server.ts';
+import { formatHostPort } from '../../shared/net/addresses.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
 import {
   framed,
   healthCheck,
@@ -19,8 +19,8 @@ import {
   rawCall,
   rawSession,
   rawUnary,
-} from '../support/raw-http2.js';
-import { numbered, open } from './grpc-support.js';
+} from '../support/raw-http2.ts';
+import { numbered, open } from './grpc-support.ts';
 
 const log = silentLogger();
 const { watchNodes, listNodes } = NodeDiscoveryServiceService;

@@ -3,22 +3,22 @@
 import { connect } from 'node:net';
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
+import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
   pinMismatch,
   pinnedNodeCredentials,
-} from '../../shared/grpc/client/node-credentials.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { dayMs, makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { ipTarget } from '../support/ip-target.js';
-import { startTestServer } from './grpc-support.js';
-import { startPeer, startTls } from './peers.js';
+} from '../../shared/grpc/client/node-credentials.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { fixedServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { dayMs, makeCertificate, type TestCertificate } from '../support/certificates.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { startTestServer } from './grpc-support.ts';
+import { startPeer, startTls } from './peers.ts';
 
 const lastYear = {
   notBefore: new Date(Date.now() - 400 * dayMs),

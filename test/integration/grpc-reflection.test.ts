@@ -11,11 +11,11 @@ import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/pr
 import { credentials, makeGenericClientConstructor, type ServiceDefinition } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { expect, onTestFinished, test } from 'vitest';
-import { NodeRegistryServiceService } from '../../shared/gen/slipway/discovery/v1/registry.js';
-import { NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.js';
-import { startServer } from '../../shared/grpc/server/server.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { open } from './grpc-support.js';
+import { NodeRegistryServiceService } from '../../shared/gen/slipway/discovery/v1/registry.ts';
+import { NodeAgentServiceService } from '../../shared/gen/slipway/node/v1/node.ts';
+import { startServer } from '../../shared/grpc/server/server.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { open } from './grpc-support.ts';
 
 const buf = 'node_modules/.bin/buf';
 const log = silentLogger();

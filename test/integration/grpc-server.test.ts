@@ -12,28 +12,28 @@ import {
 } from '@grpc/grpc-js';
 import { service as healthService } from 'grpc-health-check';
 import { expect, onTestFinished, test } from 'vitest';
-import { sleep, systemClock } from '../../shared/async/clock.js';
+import { sleep, systemClock } from '../../shared/async/clock.ts';
 import {
   NodeDiscoveryServiceClient,
   WatchNodesRequest,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   ConfigureRequest,
   IdentifyResponse,
   NodeAgentServiceClient,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { routeLibraryLog } from '../../shared/grpc/library-log.js';
-import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.js';
-import { defaultServerOptions, startServer } from '../../shared/grpc/server/server.js';
-import { AddressError, formatHostPort } from '../../shared/net/addresses.js';
-import { ListenError } from '../../shared/net/listen-error.js';
-import { systemLookup } from '../../shared/net/lookup.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { ipTarget } from '../support/ip-target.js';
-import { numbered, startTestServer, untilStable } from './grpc-support.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { fromServiceError, type RpcError } from '../../shared/grpc/errors.ts';
+import { routeLibraryLog } from '../../shared/grpc/library-log.ts';
+import { type CallContext, serverStream, unary } from '../../shared/grpc/server/handler.ts';
+import { defaultServerOptions, startServer } from '../../shared/grpc/server/server.ts';
+import { AddressError, formatHostPort } from '../../shared/net/addresses.ts';
+import { ListenError } from '../../shared/net/listen-error.ts';
+import { systemLookup } from '../../shared/net/lookup.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { numbered, startTestServer, untilStable } from './grpc-support.ts';
 
 const log = silentLogger();
 routeLibraryLog(log);

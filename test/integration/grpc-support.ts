@@ -13,16 +13,16 @@ import {
   type NodeDiscoveryServiceServer,
   NodeDiscoveryServiceService,
   type WatchNodesResponse,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   NodeAgentServiceClient,
   type NodeAgentServiceServer,
   NodeAgentServiceService,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { unimplemented } from '../../shared/grpc/server/handler.js';
-import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server/server.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { unimplemented } from '../../shared/grpc/server/handler.ts';
+import { type RunningServer, type ServedService, startServer } from '../../shared/grpc/server/server.ts';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.ts';
 
 export interface TestServer {
   readonly server: RunningServer;

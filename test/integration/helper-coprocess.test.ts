@@ -5,18 +5,18 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import * as z from 'zod';
-import { interpretHelperResult } from '../../services/provisioner/content/helper/interpret-result.js';
-import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.js';
-import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';
+import { interpretHelperResult } from '../../services/provisioner/content/helper/interpret-result.ts';
+import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.ts';
+import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.ts';
 import type {
   ProcessLoss,
   ProgramReport,
   Setup,
-} from '../../services/provisioner/content/helper/spawner/protocol.js';
-import { HelperError } from '../../services/provisioner/model/helper.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { ask, eventually, HelperHarness, inputOf } from './helper-support.js';
+} from '../../services/provisioner/content/helper/spawner/protocol.ts';
+import { HelperError } from '../../services/provisioner/model/helper.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { ask, eventually, HelperHarness, inputOf } from './helper-support.ts';
 
 let harness: HelperHarness;
 

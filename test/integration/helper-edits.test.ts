@@ -3,13 +3,13 @@
 import { appendFile, mkdir, rename, rm, symlink, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { SiteHelper } from '../../services/provisioner/content/helper/site-helper.js';
-import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.js';
-import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';
-import type { ProgramReport } from '../../services/provisioner/content/helper/spawner/protocol.js';
-import { loggerTo } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { ask, eventually, HelperHarness } from './helper-support.js';
+import type { SiteHelper } from '../../services/provisioner/content/helper/site-helper.ts';
+import { CoprocessPool } from '../../services/provisioner/content/helper/spawner/persistent/pool.ts';
+import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.ts';
+import type { ProgramReport } from '../../services/provisioner/content/helper/spawner/protocol.ts';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { ask, eventually, HelperHarness } from './helper-support.ts';
 
 let harness: HelperHarness;
 let file: string;

@@ -6,10 +6,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { encodeInput } from '../../services/provisioner/content/helper/input.js';
-import { parseReply } from '../../services/provisioner/content/helper/reply.js';
-import type { HelperInput, HelperReply } from '../../services/provisioner/model/helper.js';
-import { inputOf as sampleInput } from './helper-support.js';
+import { encodeInput } from '../../services/provisioner/content/helper/input.ts';
+import { parseReply } from '../../services/provisioner/content/helper/reply.ts';
+import type { HelperInput, HelperReply } from '../../services/provisioner/model/helper.ts';
+import { inputOf as sampleInput } from './helper-support.ts';
 
 let folder: string;
 

@@ -5,8 +5,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { loggerTo } from '../../shared/telemetry/logger.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
 import {
   ask,
   configured,
@@ -15,7 +15,7 @@ import {
   HelperHarness,
   inputOf,
   residentMb,
-} from './helper-support.js';
+} from './helper-support.ts';
 
 let harness: HelperHarness;
 

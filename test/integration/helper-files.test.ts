@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { maxFilesBytes } from '../../shared/model/node-files.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { HelperHarness, inputOf } from './helper-support.js';
+import { maxFilesBytes } from '../../shared/model/node-files.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { HelperHarness, inputOf } from './helper-support.ts';
 
 const { signal } = new AbortController();
 let harness: HelperHarness;

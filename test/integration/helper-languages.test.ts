@@ -3,8 +3,8 @@
 import { spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { HelperInput } from '../../services/provisioner/model/helper.js';
-import { ask, HelperHarness, inputOf } from './helper-support.js';
+import type { HelperInput } from '../../services/provisioner/model/helper.ts';
+import { ask, HelperHarness, inputOf } from './helper-support.ts';
 
 let harness: HelperHarness;
 

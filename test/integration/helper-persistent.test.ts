@@ -5,10 +5,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import type { SiteHelper } from '../../services/provisioner/content/helper/site-helper.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { loggerTo } from '../../shared/telemetry/logger.js';
-import { ask, eventually, growthMb, HelperHarness, inputOf, residentMb } from './helper-support.js';
+import type { SiteHelper } from '../../services/provisioner/content/helper/site-helper.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
+import { ask, eventually, growthMb, HelperHarness, inputOf, residentMb } from './helper-support.ts';
 
 let harness: HelperHarness;
 let lines: string[];

@@ -1,10 +1,10 @@
 // A minimal service for tests that kill it: sends one request to a helper and prints "answered". Usage:
 // helper-service.ts PROGRAM [persistent]
 
-import { createHelper } from '../../services/provisioner/content/helper/site-helper.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { inputOf } from './helper-support.js';
+import { createHelper } from '../../services/provisioner/content/helper/site-helper.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { inputOf } from './helper-support.ts';
 
 const [program = '', mode] = process.argv.slice(2);
 const helper = createHelper({

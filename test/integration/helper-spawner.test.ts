@@ -2,10 +2,10 @@
 
 import { spawn } from 'node:child_process';
 import { expect, test } from 'vitest';
-import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.js';
-import { startProgram } from '../../services/provisioner/content/helper/spawner/program.js';
-import type { ProgramReport, Setup } from '../../services/provisioner/content/helper/spawner/protocol.js';
-import { systemClock } from '../../shared/async/clock.js';
+import { PipePool } from '../../services/provisioner/content/helper/spawner/pipes.ts';
+import { startProgram } from '../../services/provisioner/content/helper/spawner/program.ts';
+import type { ProgramReport, Setup } from '../../services/provisioner/content/helper/spawner/protocol.ts';
+import { systemClock } from '../../shared/async/clock.ts';
 
 function setupOf(script: string): Setup {
   return {

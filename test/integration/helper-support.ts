@@ -4,12 +4,12 @@ import { randomUUID } from 'node:crypto';
 import { chmod, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createHelper, type SiteHelper } from '../../services/provisioner/content/helper/site-helper.js';
-import type { HelperMode } from '../../services/provisioner/content/helper/spawner/protocol.js';
-import { HelperError, type HelperInput, type HelperReply } from '../../services/provisioner/model/helper.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
+import { createHelper, type SiteHelper } from '../../services/provisioner/content/helper/site-helper.ts';
+import type { HelperMode } from '../../services/provisioner/content/helper/spawner/protocol.ts';
+import { HelperError, type HelperInput, type HelperReply } from '../../services/provisioner/model/helper.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.ts';
 
 export const configured = '{"configuration":{"plugin.choria.server.provision":"false"}}';
 

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { helperLines } from '../../cli/commands/helper/lines.js';
-import { toTestHelperResponse } from '../../services/provisioner/api/test-helper.js';
-import type { HelperReply } from '../../services/provisioner/model/helper.js';
-import type { DryRun } from '../../services/provisioner/operator/dry-run/dry-run.js';
-import { TestHelperResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { helperReply } from '../support/fakes/fake-helper.js';
-import { noon, plainView } from '../support/views.js';
+import { helperLines } from '../../cli/commands/helper/lines.ts';
+import { toTestHelperResponse } from '../../services/provisioner/api/test-helper.ts';
+import type { HelperReply } from '../../services/provisioner/model/helper.ts';
+import type { DryRun } from '../../services/provisioner/operator/dry-run/dry-run.ts';
+import { TestHelperResponse } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { helperReply } from '../support/fakes/fake-helper.ts';
+import { noon, plainView } from '../support/views.ts';
 
 function provisioned(reply: HelperReply): DryRun {
   return {

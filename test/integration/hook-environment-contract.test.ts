@@ -2,12 +2,12 @@
 
 import { expect, test } from 'vitest';
 import * as z from 'zod';
-import { agentSchema } from '../../services/agent/config.js';
-import { hookEnvironment } from '../../services/agent/platform/hook-environment.js';
-import { discoverySchema } from '../../services/discovery/config.js';
-import { provisionerSchema } from '../../services/provisioner/config.js';
-import { variableOf } from '../../shared/config/environment.js';
-import { coreOf, settingsOf } from '../../shared/config/schema.js';
+import { agentSchema } from '../../services/agent/config.ts';
+import { hookEnvironment } from '../../services/agent/platform/hook-environment.ts';
+import { discoverySchema } from '../../services/discovery/config.ts';
+import { provisionerSchema } from '../../services/provisioner/config.ts';
+import { variableOf } from '../../shared/config/environment.ts';
+import { coreOf, settingsOf } from '../../shared/config/schema.ts';
 
 /** These settings are plain text in the schema, but an argument or a URL can include a password. */
 const unmarkedSecrets = ['helper', 'upgrades_repository'];

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { contractClient } from './provisioner-client.js';
+import { contractClient } from './provisioner-client.ts';
 import {
   type LogLine,
   provisionedEvent,
@@ -10,7 +10,7 @@ import {
   sighting,
   startDiscovery,
   startNodes,
-} from './provisioner-support.js';
+} from './provisioner-support.ts';
 
 const ended = (name: string) => (line: LogLine) => line.event === 'run_finished' && line.identity === name;
 

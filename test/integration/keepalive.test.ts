@@ -4,10 +4,10 @@ import { execFileSync } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ChannelCredentials, Client } from '@grpc/grpc-js';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { nodeChannelOptions } from '../../shared/grpc/client/channel.js';
-import { framed, healthWatch, rawCall, rawSession } from '../support/raw-http2.js';
-import { Site } from './discovery-site.js';
-import { startDiscovery } from './discovery-support.js';
+import { nodeChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { framed, healthWatch, rawCall, rawSession } from '../support/raw-http2.ts';
+import { Site } from './discovery-site.ts';
+import { startDiscovery } from './discovery-support.ts';
 
 /** Returns the seconds until the kernel probes the connection whose `end` has that address, or undefined if it never does. */
 function secondsToProbe(end: 'src' | 'dst', address: string): number | undefined {

@@ -5,12 +5,12 @@ import { expect, it, onTestFinished } from 'vitest';
 import {
   type ProvisionerServiceOptions,
   provisionerService,
-} from '../../services/provisioner/api/provisioner-service.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { startServer } from '../../shared/grpc/server/server.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
+} from '../../services/provisioner/api/provisioner-service.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { startServer } from '../../shared/grpc/server/server.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
 
 it('concurrent ListHosts calls are spread over event-loop iterations', async () => {
   let now = 0;

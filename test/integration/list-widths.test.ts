@@ -1,18 +1,18 @@
 // Checks that the common lists fit a terminal of 80 columns, and still show what users copy or compare.
 
 import { expect, test } from 'vitest';
-import { nodeLines, nodeRow } from '../../cli/commands/nodes/rows.js';
-import { historyLines } from '../../cli/commands/profiles/history-lines.js';
-import { listLines } from '../../cli/commands/rollout/lines.js';
-import { tokenLines } from '../../cli/commands/token/list.js';
-import { bindingLines, pendingLines } from '../../cli/presentation/fleet/identities.js';
-import { hostLines, hostRow } from '../../cli/presentation/hosts/rows.js';
-import { Node } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { Change } from '../../shared/gen/slipway/provisioner/v1/changes.js';
-import { Binding, PendingMachine } from '../../shared/gen/slipway/provisioner/v1/identity.js';
-import { Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { fromNoon, plainView } from '../support/views.js';
+import { nodeLines, nodeRow } from '../../cli/commands/nodes/rows.ts';
+import { historyLines } from '../../cli/commands/profiles/history-lines.ts';
+import { listLines } from '../../cli/commands/rollout/lines.ts';
+import { tokenLines } from '../../cli/commands/token/list.ts';
+import { bindingLines, pendingLines } from '../../cli/presentation/fleet/identities.ts';
+import { hostLines, hostRow } from '../../cli/presentation/hosts/rows.ts';
+import { Node } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { Change } from '../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { Binding, PendingMachine } from '../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { Host } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { fromNoon, plainView } from '../support/views.ts';
 
 const view = { ...plainView, columns: 80 };
 const identity = 'web-1.example.net';

@@ -1,11 +1,11 @@
 // Checks the hand-written parts of the reference of commands. manual.test.ts checks the generated parts.
 
 import { describe, expect, test } from 'vitest';
-import { exitCodes } from '../../cli/command-error.js';
-import { commandTable } from '../../cli/command-table.js';
-import { type ServiceName, serviceNames } from '../../cli/terminal.js';
-import { allLeafCommands } from '../support/command-definitions.js';
-import { Page, quoted } from './manual-support.js';
+import { exitCodes } from '../../cli/command-error.ts';
+import { commandTable } from '../../cli/command-table.ts';
+import { type ServiceName, serviceNames } from '../../cli/terminal.ts';
+import { allLeafCommands } from '../support/command-definitions.ts';
+import { Page, quoted } from './manual-support.ts';
 
 const page = new Page('docs/reference/cli.md');
 const commands = await allLeafCommands();

@@ -3,8 +3,8 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { allPages, Page } from './manual-support.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { allPages, Page } from './manual-support.ts';
 
 const root = projectRoot();
 const folders = ['cli', 'client', 'deploy', 'examples', 'packaging', 'proto', 'services', 'shared'];

@@ -3,22 +3,22 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import * as z from 'zod';
-import { withRpcErrors } from '../../services/provisioner/api/control-status.js';
-import { apiErrors } from '../../services/provisioner/model/api-errors.js';
+import { withRpcErrors } from '../../services/provisioner/api/control-status.ts';
+import { apiErrors } from '../../services/provisioner/model/api-errors.ts';
 import {
   ControlError,
   type ControlErrorKind,
   type ControlErrorReason,
-} from '../../services/provisioner/model/control-error.js';
-import { duration, flag, listenAddress, listOf, text, wholeNumber } from '../../shared/config/fields.js';
-import { type RpcError, statusName } from '../../shared/grpc/errors.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { generatedPages } from '../docs/generated.js';
-import { metricRows } from '../docs/monitoring.js';
-import { settingRows } from '../docs/setting-rows.js';
-import { type Call, callsOf, nameOf, propertiesOf, sourceFiles, stringOf } from '../docs/syntax.js';
-import { previousRelease } from '../support/previous-release.js';
-import { allPages, Page, quoted } from './manual-support.js';
+} from '../../services/provisioner/model/control-error.ts';
+import { duration, flag, listenAddress, listOf, text, wholeNumber } from '../../shared/config/fields.ts';
+import { type RpcError, statusName } from '../../shared/grpc/errors.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { generatedPages } from '../docs/generated.ts';
+import { metricRows } from '../docs/monitoring.ts';
+import { settingRows } from '../docs/setting-rows.ts';
+import { type Call, callsOf, nameOf, propertiesOf, sourceFiles, stringOf } from '../docs/syntax.ts';
+import { previousRelease } from '../support/previous-release.ts';
+import { allPages, Page, quoted } from './manual-support.ts';
 
 describe('the rows of the settings reference', () => {
   test('show each default as YAML, and the range that the field enforces', () => {

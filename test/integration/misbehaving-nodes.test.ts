@@ -3,19 +3,19 @@
 import { createHash, createHmac } from 'node:crypto';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import type { ProvisionerApp } from '../../services/provisioner/app.js';
+import type { ProvisionerApp } from '../../services/provisioner/app.ts';
 import {
   type GenerateEd25519KeyRequest,
   GetInventoryResponse,
   GetJwtResponse,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { verifyServerToken } from '../../shared/trust/server-token.js';
-import { makeCertificate } from '../support/certificates.js';
-import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
-import type { FakeNode, FakeNodes } from '../support/fakes/fake-nodes.js';
-import { SiteKeys } from '../support/site-keys.js';
-import { isServing, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { verifyServerToken } from '../../shared/trust/server-token.ts';
+import { makeCertificate } from '../support/certificates.ts';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.ts';
+import type { FakeNode, FakeNodes } from '../support/fakes/fake-nodes.ts';
+import { SiteKeys } from '../support/site-keys.ts';
+import { isServing, metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const keys = new SiteKeys();
 const now = Math.floor(Date.now() / 1000);

@@ -4,7 +4,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { readNodeState } from '../support/node-state/read-node-state.js';
+import { readNodeState } from '../support/node-state/read-node-state.ts';
 import {
   configureRequest,
   digestOf,
@@ -15,7 +15,7 @@ import {
   startMockNode,
   startRegistry,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 const identity = 'web-1.example.net';
 

@@ -7,13 +7,13 @@ import { PassThrough } from 'node:stream';
 import { pathToFileURL } from 'node:url';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { createApp } from '../../services/mock-node/app.js';
-import { FlagError, parseFlags } from '../../services/mock-node/config.js';
-import { parseFaults } from '../../services/mock-node/faults/parse.js';
-import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { createApp } from '../../services/mock-node/app.ts';
+import { FlagError, parseFlags } from '../../services/mock-node/config.ts';
+import { parseFaults } from '../../services/mock-node/faults/parse.ts';
+import { loopbackHost } from '../../services/mock-node/swarm/names.ts';
+import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
 import {
   configureRequest,
   NodeClient,
@@ -22,7 +22,7 @@ import {
   startMockNode,
   startRegistry,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 /** Returns a logger and a function that returns its parsed lines. */
 function captureLog(): [log: Logger, lines: () => Record<string, unknown>[]] {

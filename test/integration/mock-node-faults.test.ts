@@ -3,9 +3,9 @@
 import { join } from 'node:path';
 import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test, vi } from 'vitest';
-import { parseFaults } from '../../services/mock-node/faults/parse.js';
-import { nodeDownError } from '../../shared/agent/api/refusals.js';
-import { type NodeOnDisk, readNodeState } from '../support/node-state/read-node-state.js';
+import { parseFaults } from '../../services/mock-node/faults/parse.ts';
+import { nodeDownError } from '../../shared/agent/api/refusals.ts';
+import { type NodeOnDisk, readNodeState } from '../support/node-state/read-node-state.ts';
 import {
   configureRequest,
   digestOf,
@@ -14,7 +14,7 @@ import {
   pollOptions,
   startMockNode,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 const identity = 'web-1.example.net';
 

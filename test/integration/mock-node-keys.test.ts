@@ -8,12 +8,12 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { encryptKey, newX25519Pair, sharedSecret } from '../../shared/trust/key-transfer.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { createServerTokenIssuer } from '../../shared/trust/server-token.js';
-import { readNodeState } from '../support/node-state/read-node-state.js';
-import { SiteKeys } from '../support/site-keys.js';
+import { type Logger, loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
+import { encryptKey, newX25519Pair, sharedSecret } from '../../shared/trust/key-transfer.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { createServerTokenIssuer } from '../../shared/trust/server-token.ts';
+import { readNodeState } from '../support/node-state/read-node-state.ts';
+import { SiteKeys } from '../support/site-keys.ts';
 import {
   configureRequest,
   NodeClient,
@@ -23,7 +23,7 @@ import {
   type Run,
   startMockNode,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 const identity = 'web-1.example.net';
 const keys = new SiteKeys();

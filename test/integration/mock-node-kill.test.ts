@@ -5,10 +5,10 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { readNodeState } from '../support/node-state/read-node-state.js';
-import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { loopbackHost } from '../../services/mock-node/swarm/names.ts';
+import { readNodeState } from '../support/node-state/read-node-state.ts';
+import { configureRequest, NodeClient, newRun, pollOptions, temporaryFolder } from './mock-node-support.ts';
 
 const main = builtFile('services/mock-node/main.js');
 const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;

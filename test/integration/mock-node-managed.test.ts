@@ -10,7 +10,7 @@ import {
   pollOptions,
   startMockNode,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 const settings = {
   services: { web: { paths: ['/etc/web'], activate: 'exit 1' } },

@@ -3,9 +3,9 @@
 import { PassThrough } from 'node:stream';
 import { Metadata, status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import type { MockNodeApp } from '../../services/mock-node/app.js';
-import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { loggerTo } from '../../shared/telemetry/logger.js';
+import type { MockNodeApp } from '../../services/mock-node/app.ts';
+import { loopbackHost } from '../../services/mock-node/swarm/names.ts';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
 import {
   type AppOptions,
   configureRequest,
@@ -14,7 +14,7 @@ import {
   pollOptions,
   startMockNode,
   startRegistry,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 const allPersonas = 'healthy=3,slow=1,dead=2,flapping=1,looping=2,cloned=2,lying=8,ageing=1';
 const provisioned = configureRequest({ 'plugin.choria.server.provision': 'false' });

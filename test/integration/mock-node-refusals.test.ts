@@ -11,7 +11,7 @@ import {
   pollOptions,
   startMockNode,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 describe('a refusal', () => {
   test.each<[string, Record<string, string>, status, string]>([

@@ -8,16 +8,16 @@ import { join } from 'node:path';
 import * as grpc from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { expect, onTestFinished } from 'vitest';
-import { createApp, type MockNodeApp } from '../../services/mock-node/app.js';
-import { parseFlags } from '../../services/mock-node/config.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import type { Random } from '../../shared/async/random.js';
-import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { fromServiceError, type RpcError } from '../../shared/grpc/errors.js';
-import { newRunId } from '../../shared/model/identity.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
-import { configurationDigest } from '../../shared/trust/digest.js';
-import { proof } from '../../shared/trust/proof.js';
+import { createApp, type MockNodeApp } from '../../services/mock-node/app.ts';
+import { parseFlags } from '../../services/mock-node/config.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import type { Random } from '../../shared/async/random.ts';
+import { learningNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { fromServiceError, type RpcError } from '../../shared/grpc/errors.ts';
+import { newRunId } from '../../shared/model/identity.ts';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.ts';
+import { configurationDigest } from '../../shared/trust/digest.ts';
+import { proof } from '../../shared/trust/proof.ts';
 
 const protos = grpc.loadPackageDefinition(
   loadSync(['slipway/node/v1/node.proto', 'slipway/discovery/v1/registry.proto'], {

@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { loggerTo } from '../../shared/telemetry/logger.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { loopbackHost } from '../../services/mock-node/swarm/names.ts';
+import { loggerTo } from '../../shared/telemetry/logger.ts';
 import {
   configureRequest,
   NodeClient,
@@ -16,7 +16,7 @@ import {
   startMockNode,
   startRegistry,
   temporaryFolder,
-} from './mock-node-support.js';
+} from './mock-node-support.ts';
 
 test('one listener serves every node at its loopback address', async () => {
   const registry = await startRegistry();

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { PassThrough } from 'node:stream';
 import { status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { loopbackHost } from '../../services/mock-node/swarm/names.js';
-import { pinMismatch } from '../../shared/grpc/client/node-credentials.js';
-import { anchoredServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
-import type { NewProvisioningToken } from '../../shared/trust/mint-provisioning-token.js';
-import { certificateSha256, verifyReport } from '../../shared/trust/report-envelope.js';
-import { recordingHttp2, statementsCall } from '../support/recording-http2.js';
-import { SiteKeys } from '../support/site-keys.js';
+import { loopbackHost } from '../../services/mock-node/swarm/names.ts';
+import { pinMismatch } from '../../shared/grpc/client/node-credentials.ts';
+import { anchoredServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { type Logger, loggerTo } from '../../shared/telemetry/logger.ts';
+import type { NewProvisioningToken } from '../../shared/trust/mint-provisioning-token.ts';
+import { certificateSha256, verifyReport } from '../../shared/trust/report-envelope.ts';
+import { recordingHttp2, statementsCall } from '../support/recording-http2.ts';
+import { SiteKeys } from '../support/site-keys.ts';
 import {
   configureRequest,
   NodeClient,
@@ -22,8 +22,8 @@ import {
   startRegistry,
   type TestRegistry,
   temporaryFolder,
-} from './mock-node-support.js';
-import { ofService, TestSite } from './tls-support.js';
+} from './mock-node-support.ts';
+import { ofService, TestSite } from './tls-support.ts';
 
 const tls = '--tls-mode=required';
 const keys = new SiteKeys();

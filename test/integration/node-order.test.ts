@@ -1,20 +1,20 @@
 // Tests sorting and CSV from the CLI and the client to the real handler, and against a provisioner that ignores the order.
 
 import { expect, onTestFinished, test } from 'vitest';
-import { csvHeader } from '../../cli/presentation/fleet/csv.js';
-import { connect } from '../../client/index.js';
-import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.js';
-import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
+import { csvHeader } from '../../cli/presentation/fleet/csv.ts';
+import { connect } from '../../client/index.ts';
+import { getFleetTotals, listNodeRecords } from '../../services/provisioner/api/node-records.ts';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.ts';
 import {
   type GetFleetTotalsRequest,
   ListNodeRecordsRequest,
   NodeOrder,
-} from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { encodePageToken } from '../../shared/grpc/pages.js';
-import { sourcesOf } from '../support/diagnosis.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { nodeRecord } from '../support/node-records.js';
+} from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { encodePageToken } from '../../shared/grpc/pages.ts';
+import { sourcesOf } from '../support/diagnosis.ts';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { nodeRecord } from '../support/node-records.ts';
 
 /** More than a page. The last name has the earliest time. */
 const names = Array.from({ length: 1_001 }, (_, index) => `n${1_000 + index}`);

@@ -4,15 +4,15 @@
 import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import type { ProvisionerApp } from '../../services/provisioner/app.js';
-import { NodeEventType, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { RunStage } from '../../shared/gen/slipway/node/v1/node.js';
-import { newRunId } from '../../shared/model/identity.js';
-import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { boot } from '../support/node-events.js';
-import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import type { ProvisionerApp } from '../../services/provisioner/app.ts';
+import { NodeEventType, NodeSource } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { RunStage } from '../../shared/gen/slipway/node/v1/node.ts';
+import { newRunId } from '../../shared/model/identity.ts';
+import { eventMessage, wireNode } from '../support/fakes/fake-discovery.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { boot } from '../support/node-events.ts';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 function run(app: ProvisionerApp, ...argv: readonly string[]) {
   return slipway([...argv, '--insecure', '--provisioner', app.addresses.api ?? '']);

@@ -4,13 +4,13 @@ import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import type { ProvisionerApp } from '../../services/provisioner/app.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';
-import { type SlipwayOptions, slipway } from '../support/fakes/fake-terminal.js';
-import { contractClient } from './provisioner-client.js';
-import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import type { ProvisionerApp } from '../../services/provisioner/app.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { eventMessage, wireNode } from '../support/fakes/fake-discovery.ts';
+import { type SlipwayOptions, slipway } from '../support/fakes/fake-terminal.ts';
+import { contractClient } from './provisioner-client.ts';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 function run(app: ProvisionerApp, argv: readonly string[], options: SlipwayOptions = {}) {
   return slipway([...argv, '--insecure', '--provisioner', app.addresses.api ?? ''], options);

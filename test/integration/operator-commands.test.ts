@@ -3,8 +3,8 @@
 import { readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 /** Starts a provisioner whose helper defers unrequested returns, and confirms one node. */
 async function setUp() {

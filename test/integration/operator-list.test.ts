@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { withOperators } from '../../cli/connection/connect.js';
-import { withOldStores } from '../../services/provisioner/offline/restore.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { storesOf } from '../support/backup-suite.js';
-import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.js';
+import { withOperators } from '../../cli/connection/connect.ts';
+import { withOldStores } from '../../services/provisioner/offline/restore.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { storesOf } from '../support/backup-suite.ts';
+import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

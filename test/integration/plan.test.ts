@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect } from '../../client/index.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { provisionedEvent, Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
+import { connect } from '../../client/index.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { provisionedEvent, Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const profiles = (zone: string) => `
 profiles:

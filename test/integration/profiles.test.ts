@@ -1,11 +1,11 @@
 // Tests a provisioner with profiles, with fake discovery and nodes.
 
 import { expect, it } from 'vitest';
-import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { operator, Site, startDiscovery, startNodes } from './provisioner-support.js';
+import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { operator, Site, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const profiles = `
 profiles:

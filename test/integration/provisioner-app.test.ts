@@ -4,8 +4,8 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials, status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { EventType, ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
+import { EventType, ProvisioningEventServiceClient } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
 import {
   metric,
   operator,
@@ -15,7 +15,7 @@ import {
   snapshotOf,
   startDiscovery,
   startNodes,
-} from './provisioner-support.js';
+} from './provisioner-support.ts';
 
 const timeoutMs = 5_000;
 const pollOptions = { timeout: 60_000 };

@@ -9,8 +9,8 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync } from '@grpc/proto-loader';
 import { onTestFinished } from 'vitest';
-import type { ProvisionerApp } from '../../services/provisioner/app.js';
-import { fromServiceError } from '../../shared/grpc/errors.js';
+import type { ProvisionerApp } from '../../services/provisioner/app.ts';
+import { fromServiceError } from '../../shared/grpc/errors.ts';
 
 /** A message with proto field names. Enums and 64-bit numbers are strings, and unset messages are null. */
 // biome-ignore lint/suspicious/noExplicitAny: the message types are only known at run time

@@ -2,10 +2,10 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { startMockNode, temporaryFolder } from './mock-node-support.js';
-import { contractClient } from './provisioner-client.js';
-import { metric, operator, Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { startMockNode, temporaryFolder } from './mock-node-support.ts';
+import { contractClient } from './provisioner-client.ts';
+import { metric, operator, Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const nowhere = ['127.0.0.1:1'];
 

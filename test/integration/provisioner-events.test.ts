@@ -2,8 +2,8 @@
 
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { eventsClient } from './events-support.js';
-import { metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { eventsClient } from './events-support.ts';
+import { metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 it('a subscriber receives every event of a run, and resumes after a provisioner restart', async () => {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];

@@ -2,10 +2,10 @@
 
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, vi } from 'vitest';
-import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { eventMessage, wireNode } from '../support/fakes/fake-discovery.js';
-import { boot } from '../support/node-events.js';
-import { contractClient, type Message } from './provisioner-client.js';
+import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { eventMessage, wireNode } from '../support/fakes/fake-discovery.ts';
+import { boot } from '../support/node-events.ts';
+import { contractClient, type Message } from './provisioner-client.ts';
 import {
   provisionedEvent,
   Site,
@@ -13,7 +13,7 @@ import {
   snapshotOf,
   startDiscovery,
   startNodes,
-} from './provisioner-support.js';
+} from './provisioner-support.ts';
 
 const uuid = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/;
 

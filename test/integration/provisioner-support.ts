@@ -6,16 +6,16 @@ import { join } from 'node:path';
 import { Client, credentials, type ServerCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
-import { createApp, type ProvisionerApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.js';
-import { type Logger, loggerTo } from '../../shared/telemetry/logger.js';
-import type { TestCertificate } from '../support/certificates.js';
-import { eventMessage, FakeDiscovery, synced, wireNode } from '../support/fakes/fake-discovery.js';
-import { type FakeNode, FakeNodes } from '../support/fakes/fake-nodes.js';
+import { createApp, type ProvisionerApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { NodeEventType } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary, type UnaryMethod } from '../../shared/grpc/client/call.ts';
+import { type Logger, loggerTo } from '../../shared/telemetry/logger.ts';
+import type { TestCertificate } from '../support/certificates.ts';
+import { eventMessage, FakeDiscovery, synced, wireNode } from '../support/fakes/fake-discovery.ts';
+import { type FakeNode, FakeNodes } from '../support/fakes/fake-nodes.ts';
 
 const helperScript = `#!/bin/sh
 cat > /dev/null

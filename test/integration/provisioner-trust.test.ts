@@ -5,21 +5,21 @@ import { renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ChannelCredentials, credentials, ServerCredentials } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import type { ProvisionerApp } from '../../services/provisioner/app.js';
-import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { verifyServerToken } from '../../shared/trust/server-token.js';
+import type { ProvisionerApp } from '../../services/provisioner/app.ts';
+import { ProvisionerServiceClient } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { verifyServerToken } from '../../shared/trust/server-token.ts';
 import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
   type TestCertificateOptions,
-} from '../support/certificates.js';
-import type { FakeNode } from '../support/fakes/fake-nodes.js';
-import { SiteKeys } from '../support/site-keys.js';
-import { TlsFolder } from '../support/tls-folder.js';
-import { metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+} from '../support/certificates.ts';
+import type { FakeNode } from '../support/fakes/fake-nodes.ts';
+import { SiteKeys } from '../support/site-keys.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
+import { metric, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const authority = await makeAuthority();
 const usages = ['serverAuth', 'clientAuth'] as const;

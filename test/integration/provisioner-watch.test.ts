@@ -2,12 +2,12 @@
 
 import { createServer, type Socket } from 'node:net';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { DiscoveryClient } from '../../services/provisioner/cycle/sightings/discovery-client.js';
-import { Watch } from '../../services/provisioner/cycle/sightings/watch.js';
-import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.js';
-import { freePort } from '../support/free-ports.js';
+import { DiscoveryClient } from '../../services/provisioner/cycle/sightings/discovery-client.ts';
+import { Watch } from '../../services/provisioner/cycle/sightings/watch.ts';
+import { insecureNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { eventMessage, synced, wireNode } from '../support/fakes/fake-discovery.ts';
+import { freePort } from '../support/free-ports.ts';
 import {
   isServing,
   metric,
@@ -16,7 +16,7 @@ import {
   snapshotOf,
   startDiscovery,
   startNodes,
-} from './provisioner-support.js';
+} from './provisioner-support.ts';
 
 async function readiness(app: Awaited<ReturnType<Site['start']>>): Promise<string> {
   const response = await fetch(`http://${app.addresses.monitor}/readyz`);

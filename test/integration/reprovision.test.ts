@@ -5,16 +5,16 @@ import {
   createDialer,
   createFirstContact,
   type DialerOptions,
-} from '../../services/provisioner/cycle/node-client/dialer.js';
-import { Fences } from '../../services/provisioner/cycle/run/fences.js';
-import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.js';
-import type { NodeLocation } from '../../services/provisioner/operator/identify-node.js';
-import { stopNode } from '../../services/provisioner/operator/stop-node.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { type Identity, newRunId } from '../../shared/model/identity.js';
-import { parseCidr } from '../../shared/net/dial-policy.js';
-import { systemLookup } from '../../shared/net/lookup.js';
-import { Secret } from '../../shared/trust/secret.js';
+} from '../../services/provisioner/cycle/node-client/dialer.ts';
+import { Fences } from '../../services/provisioner/cycle/run/fences.ts';
+import type { FirstContact, NodeAgent } from '../../services/provisioner/model/node-agent.ts';
+import type { NodeLocation } from '../../services/provisioner/operator/identify-node.ts';
+import { stopNode } from '../../services/provisioner/operator/stop-node.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { type Identity, newRunId } from '../../shared/model/identity.ts';
+import { parseCidr } from '../../shared/net/dial-policy.ts';
+import { systemLookup } from '../../shared/net/lookup.ts';
+import { Secret } from '../../shared/trust/secret.ts';
 import {
   certificateAt,
   cleanUp,
@@ -23,7 +23,7 @@ import {
   site,
   startNodes,
   waitFor,
-} from './run-support.js';
+} from './run-support.ts';
 
 afterEach(cleanUp);
 

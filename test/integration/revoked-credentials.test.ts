@@ -4,17 +4,17 @@ import { X509Certificate } from 'node:crypto';
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { saveRotation } from '../../cli/site/ca/rotation.js';
-import { createRotation, missingWrites } from '../../cli/site/ca/rotation-files.js';
-import { makeDevelopmentCertificates } from '../../cli/site/certs/development.js';
-import { createApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { siteToBackUp, storesOf } from '../support/backup-suite.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { beginSwitch } from '../support/renewal-suite.js';
+import { saveRotation } from '../../cli/site/ca/rotation.ts';
+import { createRotation, missingWrites } from '../../cli/site/ca/rotation-files.ts';
+import { makeDevelopmentCertificates } from '../../cli/site/certs/development.ts';
+import { createApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { keySha256 } from '../../shared/trust/ca-pin.ts';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
+import { siteToBackUp, storesOf } from '../support/backup-suite.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { beginSwitch } from '../support/renewal-suite.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

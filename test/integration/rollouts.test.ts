@@ -3,12 +3,12 @@
 import { cpSync, renameSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { connect } from '../../client/index.js';
-import { Transport } from '../../client/transport.js';
-import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { boot } from '../support/node-events.js';
-import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+import { connect } from '../../client/index.ts';
+import { Transport } from '../../client/transport.ts';
+import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { boot } from '../support/node-events.ts';
+import { provisionedEvent, Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 it('continues a rollout after a restart, and lets an operator stop and resume it', async () => {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];

@@ -5,28 +5,28 @@ import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { createServer as createTlsServer } from 'node:tls';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { createDialer, createFirstContact } from '../../services/provisioner/cycle/node-client/dialer.js';
+import { createDialer, createFirstContact } from '../../services/provisioner/cycle/node-client/dialer.ts';
 import {
   type CallFailure,
   type NodeAddress,
   type NodeAgent,
   NodeCallError,
-} from '../../services/provisioner/model/node-agent.js';
-import { systemClock } from '../../shared/async/clock.js';
+} from '../../services/provisioner/model/node-agent.ts';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   GetRunStatusResponse,
   IdentifyResponse,
   NodeAgentServiceService,
   RunStage,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { readNodeMetadata } from '../../shared/grpc/node-metadata.js';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.js';
-import { parseCidr } from '../../shared/net/dial-policy.js';
-import { verifyProof } from '../../shared/trust/proof.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { FakeClock } from '../support/fakes/fake-clock.js';
-import { startPeer } from './peers.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { readNodeMetadata } from '../../shared/grpc/node-metadata.ts';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.ts';
+import { parseCidr } from '../../shared/net/dial-policy.ts';
+import { verifyProof } from '../../shared/trust/proof.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { makeCertificate, type TestCertificate } from '../support/certificates.ts';
+import { FakeClock } from '../support/fakes/fake-clock.ts';
+import { startPeer } from './peers.ts';
 
 const [own, another] = await Promise.all([
   makeCertificate({ name: 'n1' }),

@@ -3,27 +3,27 @@
 import { type AddressInfo, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { type Metadata, Server, ServerCredentials, type ServiceDefinition, status } from '@grpc/grpc-js';
 import { afterEach, describe, expect, it } from 'vitest';
-import { createDialer } from '../../services/provisioner/cycle/node-client/dialer.js';
-import type { AttemptObserver } from '../../services/provisioner/cycle/node-client/node-client.js';
+import { createDialer } from '../../services/provisioner/cycle/node-client/dialer.ts';
+import type { AttemptObserver } from '../../services/provisioner/cycle/node-client/node-client.ts';
 import {
   type CallFailure,
   type CallLimits,
   type Dial,
   NodeCallError,
-} from '../../services/provisioner/model/node-agent.js';
-import { systemClock } from '../../shared/async/clock.js';
+} from '../../services/provisioner/model/node-agent.ts';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   ConfigureResponse,
   GetInventoryResponse,
   IdentifyResponse,
   NodeAgentServiceService,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { RpcError, toStatus } from '../../shared/grpc/errors.js';
-import { readNodeMetadata } from '../../shared/grpc/node-metadata.js';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.js';
-import { parseCidr } from '../../shared/net/dial-policy.js';
-import { verifyProof } from '../../shared/trust/proof.js';
-import { Secret } from '../../shared/trust/secret.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { RpcError, toStatus } from '../../shared/grpc/errors.ts';
+import { readNodeMetadata } from '../../shared/grpc/node-metadata.ts';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../shared/model/identity.ts';
+import { parseCidr } from '../../shared/net/dial-policy.ts';
+import { verifyProof } from '../../shared/trust/proof.ts';
+import { Secret } from '../../shared/trust/secret.ts';
 
 /** A scripted reply: raw bytes, an error, or no reply at all. */
 type Answer = Buffer | Error | 'NOTHING';

@@ -4,15 +4,15 @@ import { createPrivateKey } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { verifyServerToken } from '../../shared/trust/server-token.js';
-import { makeCertificate } from '../support/certificates.js';
-import type { RecordingSink } from '../support/fakes/recording-sink.js';
+import { systemClock } from '../../shared/async/clock.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { verifyServerToken } from '../../shared/trust/server-token.ts';
+import { makeCertificate } from '../support/certificates.ts';
+import type { RecordingSink } from '../support/fakes/recording-sink.ts';
 
-import { cleanUp, createRunHarness, droppingCall, site, startNodes, waitFor } from './run-support.js';
+import { cleanUp, createRunHarness, droppingCall, site, startNodes, waitFor } from './run-support.ts';
 
 afterEach(cleanUp);
 

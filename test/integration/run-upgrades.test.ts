@@ -1,9 +1,9 @@
 // Tests upgrade runs against mock nodes.
 
 import { afterEach, describe, expect, it } from 'vitest';
-import type { MockNodeApp } from '../../services/mock-node/app.js';
-import type { SightedNode } from '../../services/provisioner/model/node-event.js';
-import { systemClock } from '../../shared/async/clock.js';
+import type { MockNodeApp } from '../../services/mock-node/app.ts';
+import type { SightedNode } from '../../services/provisioner/model/node-event.ts';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   certificateAt,
   cleanUp,
@@ -12,7 +12,7 @@ import {
   site,
   startNodes,
   waitFor,
-} from './run-support.js';
+} from './run-support.ts';
 
 afterEach(cleanUp);
 

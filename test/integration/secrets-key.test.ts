@@ -4,13 +4,13 @@
 import { existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { findKeyFile } from '../../cli/site/secrets-key.js';
-import { createApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { siteToBackUp } from '../support/backup-suite.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { editSettings, otherKey, siteWithStoredSecret } from '../support/secret-site.js';
+import { findKeyFile } from '../../cli/site/secrets-key.ts';
+import { createApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { siteToBackUp } from '../support/backup-suite.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { editSettings, otherKey, siteWithStoredSecret } from '../support/secret-site.ts';
 
 const keyOf = (site: string) => findKeyFile(site)?.key?.reveal();
 

@@ -6,16 +6,16 @@ import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { readState } from '../../services/agent/control/state-dir.js';
-import { nextStepOf } from '../../services/agent/platform/interrupted.js';
-import { readJournal } from '../../services/agent/platform/journal.js';
-import { LinuxPlatform } from '../../services/agent/platform/linux-platform.js';
-import { simulateHooks } from '../../services/mock-node/platform/simulated-hooks.js';
-import * as invariants from '../support/services/invariants.js';
-import { ModelMachine } from '../support/services/model-machine.js';
-import { edit, type Profile, type Round, type Scenario, scenarios } from '../support/services/scenarios.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { readState } from '../../services/agent/control/state-dir.ts';
+import { nextStepOf } from '../../services/agent/platform/interrupted.ts';
+import { readJournal } from '../../services/agent/platform/journal.ts';
+import { LinuxPlatform } from '../../services/agent/platform/linux-platform.ts';
+import { simulateHooks } from '../../services/mock-node/platform/simulated-hooks.ts';
+import * as invariants from '../support/services/invariants.ts';
+import { ModelMachine } from '../support/services/model-machine.ts';
+import { edit, type Profile, type Round, type Scenario, scenarios } from '../support/services/scenarios.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const kernel = vi.hoisted(() => ({ onChange: () => {}, bootId: 'boot' }));
 
@@ -37,7 +37,7 @@ vi.mock('node:fs', async (importOriginal) => {
 });
 
 // Copying a file's ACL and collecting the facts start processes, which would take most of the test's time.
-vi.mock('../../shared/files/metadata.js', async (importOriginal) => ({
+vi.mock('../../shared/files/metadata.ts', async (importOriginal) => ({
   ...(await importOriginal<object>()),
   copyMetadata: () => ({ hasSameAcl: true }),
 }));

@@ -6,16 +6,16 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { readQuery } from '../support/queries/promql.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { readQuery } from '../support/queries/promql.ts';
 import {
   alertRules,
   dashboardPanels,
   prometheusConfig,
   read,
   shippedQueries,
-} from '../support/queries/shipped.js';
-import { Page } from './manual-support.js';
+} from '../support/queries/shipped.ts';
+import { Page } from './manual-support.ts';
 
 const rules = alertRules();
 const panels = dashboardPanels();

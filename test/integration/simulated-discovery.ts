@@ -3,13 +3,13 @@
 
 import { EventEmitter } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { type Expiring, Expiry, unscheduled } from '../../services/discovery/registry/expiry.js';
-import { CapacityEstimator } from '../../services/discovery/reports/capacity-estimator.js';
-import { ReportRateLimiter } from '../../services/discovery/reports/report-rate-limiter.js';
-import type { Registry } from '../../shared/agent/reports/report.js';
-import type { Clock } from '../../shared/async/clock.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { AcceptQueue } from '../../shared/grpc/server/accept-queue.js';
+import { type Expiring, Expiry, unscheduled } from '../../services/discovery/registry/expiry.ts';
+import { CapacityEstimator } from '../../services/discovery/reports/capacity-estimator.ts';
+import { ReportRateLimiter } from '../../services/discovery/reports/report-rate-limiter.ts';
+import type { Registry } from '../../shared/agent/reports/report.ts';
+import type { Clock } from '../../shared/async/clock.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { AcceptQueue } from '../../shared/grpc/server/accept-queue.ts';
 
 /** CPU time for a new TLS connection and its report. */
 const costMs = 3;

@@ -17,18 +17,18 @@ import {
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { freePorts } from '../../cli/demo/launch/ports.js';
-import { findReaders, grantAccess } from '../../cli/site/access/grant.js';
-import { createRotation } from '../../cli/site/ca/rotation-files.js';
-import { siteFiles, sitePaths } from '../../cli/site/file-table.js';
-import { writeGitignores } from '../../cli/site/gitignore.js';
-import { placeOf } from '../../cli/site/layout.js';
-import { listFiles } from '../../cli/site/restore/move-files.js';
-import { adoptProject } from '../../cli/site/runtime/compose-project.js';
-import { createKubernetesFiles } from '../../cli/site/runtime/kubernetes.js';
-import { siteToBackUp, storesOf } from '../support/backup-suite.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
+import { findReaders, grantAccess } from '../../cli/site/access/grant.ts';
+import { createRotation } from '../../cli/site/ca/rotation-files.ts';
+import { siteFiles, sitePaths } from '../../cli/site/file-table.ts';
+import { writeGitignores } from '../../cli/site/gitignore.ts';
+import { placeOf } from '../../cli/site/layout.ts';
+import { listFiles } from '../../cli/site/restore/move-files.ts';
+import { adoptProject } from '../../cli/site/runtime/compose-project.ts';
+import { createKubernetesFiles } from '../../cli/site/runtime/kubernetes.ts';
+import { siteToBackUp, storesOf } from '../support/backup-suite.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const isRoot = process.geteuid?.() === 0;
 

@@ -7,16 +7,16 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
 import {
   Event,
   type WatchEventsRequest,
   type WatchEventsResponse,
-} from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { serverStream } from '../../shared/grpc/server/handler.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { Site, sighting, startDiscovery, startNodes } from './provisioner-support.js';
+} from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { serverStream } from '../../shared/grpc/server/handler.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { Site, sighting, startDiscovery, startNodes } from './provisioner-support.ts';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
 

@@ -10,14 +10,14 @@ import {
   ListEventsResponse,
   type WatchEventsRequest,
   WatchEventsResponse,
-} from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { serverStream } from '../../shared/grpc/server/handler.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { answering, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { type SlipwayOptions, slipway } from '../support/fakes/fake-terminal.js';
-import { fromNoon, noon } from '../support/views.js';
+} from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../shared/gen/slipway/provisioner/v1/host.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { serverStream } from '../../shared/grpc/server/handler.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { answering, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { type SlipwayOptions, slipway } from '../support/fakes/fake-terminal.ts';
+import { fromNoon, noon } from '../support/views.ts';
 
 const logId = '0192f0c0-0000-4000-8000-000000000001';
 

@@ -1,10 +1,10 @@
 // Tests the CLI against a real provisioner and a real event service.
 
 import { describe, expect, test } from 'vitest';
-import { plain } from '../support/fakes/fake-event-log.js';
-import { type SlipwayResult, slipway } from '../support/fakes/fake-terminal.js';
-import { serveEvents } from './events-support.js';
-import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
+import { plain } from '../support/fakes/fake-event-log.ts';
+import { type SlipwayResult, slipway } from '../support/fakes/fake-terminal.ts';
+import { serveEvents } from './events-support.ts';
+import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.ts';
 
 interface Fixture {
   readonly site: Site;

@@ -7,13 +7,13 @@ import type {
   DiscoverResponse,
   ListNodesRequest,
   ListNodesResponse,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   DiscoverResponse as Discovered,
   ListNodesResponse as Nodes,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { GetFleetHealthResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { GetFleetHealthResponse } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState, Outcome } from '../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   GetHostResponse,
   GetStatusResponse,
@@ -26,13 +26,13 @@ import {
   ResumeResponse,
   type TestHelperRequest,
   TestHelperResponse,
-} from '../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.js';
-import { answering, type FakeServices, startFakeServices } from '../support/fakes/fake-provisioner.js';
-import { type SlipwayOptions, type SlipwayResult, slipway } from '../support/fakes/fake-terminal.js';
-import { fromNoon, noon } from '../support/views.js';
-import { ofService, TestSite } from './tls-support.js';
+} from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { mutualServerCredentials } from '../../shared/grpc/server/server-credentials.ts';
+import { answering, type FakeServices, startFakeServices } from '../support/fakes/fake-provisioner.ts';
+import { type SlipwayOptions, type SlipwayResult, slipway } from '../support/fakes/fake-terminal.ts';
+import { fromNoon, noon } from '../support/views.ts';
+import { ofService, TestSite } from './tls-support.ts';
 
 async function runWithFakes(
   given: FakeServices,

@@ -6,11 +6,11 @@ import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeCertificate } from '../support/certificates.js';
-import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
-import { ChatRoom } from '../support/webhooks/chat-room.js';
-import { Receiver } from '../support/webhooks/receiver.js';
-import { Site } from './provisioner-support.js';
+import { makeCertificate } from '../support/certificates.ts';
+import { slipway, testFolder } from '../support/fakes/fake-terminal.ts';
+import { ChatRoom } from '../support/webhooks/chat-room.ts';
+import { Receiver } from '../support/webhooks/receiver.ts';
+import { Site } from './provisioner-support.ts';
 
 async function start(...webhooks: readonly object[]) {
   const site = new Site();

@@ -3,12 +3,12 @@
 import { appendFileSync, cpSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { createApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { slipway } from '../support/fakes/fake-terminal.js';
-import { adminSite, describeRenewals, renewingCommands } from '../support/renewal-suite.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { createApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
+import { adminSite, describeRenewals, renewingCommands } from '../support/renewal-suite.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

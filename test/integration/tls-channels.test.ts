@@ -4,29 +4,29 @@
 import { X509Certificate } from 'node:crypto';
 import { type ChannelCredentials, type ServerCredentials, status } from '@grpc/grpc-js';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
+import { IdentifyResponse, NodeAgentServiceClient } from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
 import {
   type RegistryAnchor,
   registryCredentials,
   serviceCredentials,
-} from '../../shared/grpc/client/service-credentials.js';
-import { unary } from '../../shared/grpc/server/handler.js';
+} from '../../shared/grpc/client/service-credentials.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
 import {
   anchoredServerCredentials,
   mutualServerCredentials,
-} from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
+} from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
 import {
   dayMs,
   makeAuthority,
   makeCertificate,
   type TestCertificateOptions,
-} from '../support/certificates.js';
-import { startTestServer } from './grpc-support.js';
-import { startPeer, startTls } from './peers.js';
-import { hold, ofService, TestSite } from './tls-support.js';
+} from '../support/certificates.ts';
+import { startTestServer } from './grpc-support.ts';
+import { startPeer, startTls } from './peers.ts';
+import { hold, ofService, TestSite } from './tls-support.ts';
 
 let site: TestSite;
 

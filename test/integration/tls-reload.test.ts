@@ -4,36 +4,36 @@ import { X509Certificate } from 'node:crypto';
 import { connect as connectTcp } from 'node:net';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   DiscoverResponse,
   NodeDiscoveryServiceClient,
   NodeDiscoveryServiceService,
   type WatchNodesResponse,
-} from '../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
-import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
-import { serverStream, unary, unimplemented } from '../../shared/grpc/server/handler.js';
-import { startServer } from '../../shared/grpc/server/server.js';
+} from '../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { registryCredentials, serviceCredentials } from '../../shared/grpc/client/service-credentials.ts';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.ts';
+import { serverStream, unary, unimplemented } from '../../shared/grpc/server/handler.ts';
+import { startServer } from '../../shared/grpc/server/server.ts';
 import {
   anchoredServerCredentials,
   mutualServerCredentials,
-} from '../../shared/grpc/server/server-credentials.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { pinOf } from '../../shared/trust/ca-pin.js';
+} from '../../shared/grpc/server/server-credentials.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { defaultRolePatterns } from '../../shared/tls/roles.ts';
+import { pinOf } from '../../shared/trust/ca-pin.ts';
 import {
   dayMs,
   makeAuthority,
   makeCertificate,
   type TestCertificate,
   type TestCertificateOptions,
-} from '../support/certificates.js';
-import { numbered, numberOf } from './grpc-support.js';
-import { startPeer } from './peers.js';
-import { type Held, hold, ofService } from './tls-support.js';
+} from '../support/certificates.ts';
+import { numbered, numberOf } from './grpc-support.ts';
+import { startPeer } from './peers.ts';
+import { type Held, hold, ofService } from './tls-support.ts';
 
 const log = silentLogger();
 

@@ -5,28 +5,28 @@ import { connect, type Socket } from 'node:net';
 import { Writable } from 'node:stream';
 import { connect as connectTls, createSecureContext, type TLSSocket } from 'node:tls';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
+import { systemClock } from '../../shared/async/clock.ts';
 import {
   IdentifyResponse,
   NodeAgentServiceClient,
   NodeAgentServiceService,
-} from '../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../shared/grpc/client/call.js';
-import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.js';
-import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.js';
-import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.js';
-import { unary } from '../../shared/grpc/server/handler.js';
-import { type RunningServer, type StartServerOptions, startServer } from '../../shared/grpc/server/server.js';
+} from '../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../shared/grpc/client/call.ts';
+import { nodeChannelOptions, serviceChannelOptions } from '../../shared/grpc/client/channel.ts';
+import { pinnedNodeCredentials } from '../../shared/grpc/client/node-credentials.ts';
+import { certificateAuthenticator } from '../../shared/grpc/server/certificate-authenticator.ts';
+import { unary } from '../../shared/grpc/server/handler.ts';
+import { type RunningServer, type StartServerOptions, startServer } from '../../shared/grpc/server/server.ts';
 import {
   fixedServerCredentials,
   mutualServerCredentials,
-} from '../../shared/grpc/server/server-credentials.js';
-import { loggerTo, silentLogger } from '../../shared/telemetry/logger.js';
-import { defaultRolePatterns } from '../../shared/tls/roles.js';
-import { makeCertificate, type TestCertificate } from '../support/certificates.js';
-import { ipTarget } from '../support/ip-target.js';
-import { open, startTestServer } from './grpc-support.js';
-import { ofService, TestSite } from './tls-support.js';
+} from '../../shared/grpc/server/server-credentials.ts';
+import { loggerTo, silentLogger } from '../../shared/telemetry/logger.ts';
+import { defaultRolePatterns } from '../../shared/tls/roles.ts';
+import { makeCertificate, type TestCertificate } from '../support/certificates.ts';
+import { ipTarget } from '../support/ip-target.ts';
+import { open, startTestServer } from './grpc-support.ts';
+import { ofService, TestSite } from './tls-support.ts';
 
 let certificate: TestCertificate;
 

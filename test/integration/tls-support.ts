@@ -2,17 +2,17 @@
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { systemClock } from '../../shared/async/clock.js';
-import { serviceCredentials } from '../../shared/grpc/client/service-credentials.js';
-import { type Logger, silentLogger } from '../../shared/telemetry/logger.js';
-import { TlsFiles } from '../../shared/tls/tls-files.js';
+import { systemClock } from '../../shared/async/clock.ts';
+import { serviceCredentials } from '../../shared/grpc/client/service-credentials.ts';
+import { type Logger, silentLogger } from '../../shared/telemetry/logger.ts';
+import { TlsFiles } from '../../shared/tls/tls-files.ts';
 import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
   type TestCertificateOptions,
-} from '../support/certificates.js';
-import { TlsFolder } from '../support/tls-folder.js';
+} from '../support/certificates.ts';
+import { TlsFolder } from '../support/tls-folder.ts';
 
 /** Returns the certificate fields of a service. */
 export const ofService = (service: string): TestCertificateOptions => ({

@@ -2,12 +2,12 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { statusCommand } from '../../services/agent/control/commands.js';
-import { Tpm } from '../../services/agent/tpm/tpm.js';
-import { attest } from '../../services/provisioner/identity/attestation/attest.js';
-import { ekSha256, parseTpmPublic, tpmProof } from '../../shared/trust/tpm.js';
-import { hasSwtpm, Swtpm } from '../support/swtpm.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { statusCommand } from '../../services/agent/control/commands.ts';
+import { Tpm } from '../../services/agent/tpm/tpm.ts';
+import { attest } from '../../services/provisioner/identity/attestation/attest.ts';
+import { ekSha256, parseTpmPublic, tpmProof } from '../../shared/trust/tpm.ts';
+import { hasSwtpm, Swtpm } from '../support/swtpm.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 // TPM structures in hex.
 const sized = (hex: string) => (hex.length / 2).toString(16).padStart(4, '0') + hex;

@@ -3,9 +3,9 @@ import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { afterEach, expect, it, vi } from 'vitest';
-import { RpcError } from '../../shared/grpc/errors.js';
-import { type ReceivedSpan, startCollector } from '../support/otlp/collector.js';
-import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.js';
+import { RpcError } from '../../shared/grpc/errors.ts';
+import { type ReceivedSpan, startCollector } from '../support/otlp/collector.ts';
+import { Site, snapshotOf, startDiscovery, startNodes } from './provisioner-support.ts';
 
 afterEach(() => void vi.unstubAllEnvs());
 

@@ -1,18 +1,18 @@
 // Tests the summaries of Slack webhooks with the embedded stores and a real receiver. Each test ends the waits itself.
 
 import { expect, it, onTestFinished } from 'vitest';
-import { newCursor } from '../../services/provisioner/model/webhook.js';
-import { Webhooks } from '../../services/provisioner/monitoring/webhooks/webhooks.js';
-import { webhooksField } from '../../services/provisioner/settings/webhooks.js';
-import type { Stores } from '../../services/provisioner/startup/open-stores.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { Metrics } from '../../shared/telemetry/metrics.js';
-import { identity } from '../support/node-events.js';
-import { event, sampleEvents, sampleProblem } from '../support/provisioning-events.js';
-import { commit, openTestStores, times } from '../support/store-suite.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
-import { ChatRoom } from '../support/webhooks/chat-room.js';
+import { newCursor } from '../../services/provisioner/model/webhook.ts';
+import { Webhooks } from '../../services/provisioner/monitoring/webhooks/webhooks.ts';
+import { webhooksField } from '../../services/provisioner/settings/webhooks.ts';
+import type { Stores } from '../../services/provisioner/startup/open-stores.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { Metrics } from '../../shared/telemetry/metrics.ts';
+import { identity } from '../support/node-events.ts';
+import { event, sampleEvents, sampleProblem } from '../support/provisioning-events.ts';
+import { commit, openTestStores, times } from '../support/store-suite.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
+import { ChatRoom } from '../support/webhooks/chat-room.ts';
 
 const timeoutMs = 59_999;
 

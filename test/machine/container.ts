@@ -3,8 +3,8 @@
 import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { until } from '../../cli/demo/launch/until.js';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 /** Runs the docker command and returns its output. Rejects with its error output if it fails. */
 export async function docker(...args: readonly string[]): Promise<string> {

@@ -1,8 +1,8 @@
 // Provides one machine with systemd, the checkout, Debian's daemons, and the daemons `app` and `api` of the guide.
 
 import { afterAll, afterEach, beforeAll } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { Container, docker } from './container.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { Container, docker } from './container.ts';
 
 /** Another program listens on this port, so a configuration with it passes a syntax check but cannot be loaded. */
 export const usedPort = 9000;

@@ -2,9 +2,9 @@
 
 import { execFileSync } from 'node:child_process';
 import { describe, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { get, useDaemons, usedPort } from './daemons.js';
-import { apiUnit, exampleSite, guide, recommended, servicesIn } from './recommended.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { get, useDaemons, usedPort } from './daemons.ts';
+import { apiUnit, exampleSite, guide, recommended, servicesIn } from './recommended.ts';
 
 const machine = useDaemons('hooks');
 

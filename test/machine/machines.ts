@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, afterEach, beforeAll, expect } from 'vitest';
-import { Container, docker } from './container.js';
+import { Container, docker } from './container.ts';
 
 /** Returns a function that finds the page's code block that starts with a text. The blocks use the machines' domain. */
 export function blocksOf(checkout: string, path: string) {

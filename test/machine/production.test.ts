@@ -2,9 +2,9 @@
 
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { Container, docker } from './container.js';
-import { blocksOf } from './machines.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { Container, docker } from './container.ts';
+import { blocksOf } from './machines.ts';
 
 const network = `slipway-production-${process.pid}`;
 const site = new Container({

@@ -2,9 +2,9 @@
 
 import { cpSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { releaseFolder } from '../support/release-folder.js';
-import { blocksOf, useMachines } from './machines.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { releaseFolder } from '../support/release-folder.ts';
+import { blocksOf, useMachines } from './machines.ts';
 
 const block = blocksOf(projectRoot(), 'docs/tutorial.md');
 const identity = 'web-1.slipway.test';

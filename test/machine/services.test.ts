@@ -3,8 +3,8 @@
 
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { get, useDaemons, usedPort } from './daemons.js';
-import { apiUnit, type ProfileFile, recommended, type Service } from './recommended.js';
+import { get, useDaemons, usedPort } from './daemons.ts';
+import { apiUnit, type ProfileFile, recommended, type Service } from './recommended.ts';
 
 const identity = 'web-1.slipway.test';
 const machine = useDaemons('services');

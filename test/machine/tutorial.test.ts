@@ -3,12 +3,12 @@
 import { cpSync } from 'node:fs';
 import { beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { buildRelease } from '../support/agent-release.js';
-import { releaseFolder } from '../support/release-folder.js';
-import { blocksOf, useMachines } from './machines.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { buildRelease } from '../support/agent-release.ts';
+import { releaseFolder } from '../support/release-folder.ts';
+import { blocksOf, useMachines } from './machines.ts';
 
 const runtime = inspectRuntime(process.execPath);
 const block = blocksOf(projectRoot(), 'docs/tutorial.md');

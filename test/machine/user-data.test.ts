@@ -5,11 +5,11 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { buildPackages } from '../../packaging/agent/archives.js';
-import { writeChecksums } from '../../packaging/agent/checksums.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import { slipway, testFolder } from '../support/fakes/fake-terminal.js';
-import { Container, docker } from './container.js';
+import { buildPackages } from '../../packaging/agent/archives.ts';
+import { writeChecksums } from '../../packaging/agent/checksums.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import { slipway, testFolder } from '../support/fakes/fake-terminal.ts';
+import { Container, docker } from './container.ts';
 
 const packageServer = `require("http").createServer((request, response) =>
   require("fs").createReadStream("/release" + request.url).pipe(response),

@@ -14,16 +14,16 @@ import {
 import { createServer, type RequestListener } from 'node:http';
 import { basename, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { sha256, writeChecksums } from '../../packaging/agent/checksums.js';
-import { pinnedNode, pinnedRuntimes } from '../../packaging/agent/pinned-node.js';
-import { inspectRuntime, supportWarning } from '../../packaging/agent/runtime.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { Site } from '../e2e/agent/site.js';
-import { listenAnywhere } from '../support/e2e/listen.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { pinnedNodeEnv } from '../support/pinned-node.js';
-import { pathOf } from '../support/user-data-machine.js';
-import { lacks, runPackage, smallNode, smallPackage, verifiedFiles } from './agent-build.js';
+import { sha256, writeChecksums } from '../../packaging/agent/checksums.ts';
+import { pinnedNode, pinnedRuntimes } from '../../packaging/agent/pinned-node.ts';
+import { inspectRuntime, supportWarning } from '../../packaging/agent/runtime.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { Site } from '../e2e/agent/site.ts';
+import { listenAnywhere } from '../support/e2e/listen.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { pinnedNodeEnv } from '../support/pinned-node.ts';
+import { pathOf } from '../support/user-data-machine.ts';
+import { lacks, runPackage, smallNode, smallPackage, verifiedFiles } from './agent-build.ts';
 
 const version = productVersion();
 const tarball = (architecture: string) => `slipway-agent-${version}-linux-${architecture}.tar.gz`;

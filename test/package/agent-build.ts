@@ -3,12 +3,12 @@
 import { execFile, execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { buildPackages, isInstalled } from '../../packaging/agent/archives.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import type { PackageFormat } from '../../shared/agent/package-name.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { pathOf } from '../support/user-data-machine.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { buildPackages, isInstalled } from '../../packaging/agent/archives.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import type { PackageFormat } from '../../shared/agent/package-name.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { pathOf } from '../support/user-data-machine.ts';
 
 export function lacks(...programs: readonly string[]): boolean {
   return !programs.every(isInstalled);

@@ -5,11 +5,11 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type BuildOptions, build, type Metafile } from 'esbuild';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { bundleAgent } from '../../packaging/agent/bundle.js';
-import { assertAscii, assertLightStart, assertSelfContained } from '../../packaging/agent/check-bundle.js';
-import { nodeBundle } from '../../packaging/build/node-bundle.js';
-import { temporaryDirectory } from '../support/temporary-directory.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { bundleAgent } from '../../packaging/agent/bundle.ts';
+import { assertAscii, assertLightStart, assertSelfContained } from '../../packaging/agent/check-bundle.ts';
+import { nodeBundle } from '../../packaging/build/node-bundle.ts';
+import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 async function metafileOf(contents: string, options: BuildOptions = {}): Promise<Metafile> {
   const { metafile } = await build({

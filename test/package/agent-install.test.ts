@@ -12,12 +12,12 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { readOrEmpty } from '../../shared/files/text-file.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { pathOf } from '../support/user-data-machine.js';
-import { lacks, rpmRoot, runPackage, smallNode, smallPackage } from './agent-build.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { readOrEmpty } from '../../shared/files/text-file.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { pathOf } from '../support/user-data-machine.ts';
+import { lacks, rpmRoot, runPackage, smallNode, smallPackage } from './agent-build.ts';
 
 const isRoot = process.geteuid?.() === 0;
 const home = 'usr/lib/slipway-agent';

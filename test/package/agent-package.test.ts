@@ -15,10 +15,10 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { buildPackages, maintainerOf } from '../../packaging/agent/archives.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { SiteKeys } from '../support/site-keys.js';
+import { buildPackages, maintainerOf } from '../../packaging/agent/archives.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { SiteKeys } from '../support/site-keys.ts';
 
 const isMissing = (program: string) => spawnSync(program, ['--version']).error !== undefined;
 

@@ -6,11 +6,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { expect, onTestFinished } from 'vitest';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { connect } from '../../client/index.js';
-import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.js';
-import { prepareStack } from '../support/e2e/workspace.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { connect } from '../../client/index.ts';
+import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.ts';
+import { prepareStack } from '../support/e2e/workspace.ts';
 
 export type Run = (cwd: string, program: string, ...args: string[]) => Promise<string>;
 

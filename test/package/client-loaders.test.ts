@@ -5,11 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { operatorEnvironment } from '../support/e2e/fleet-command.js';
-import { sharedStack } from '../support/e2e/workspace.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { run } from '../support/user-shell.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { operatorEnvironment } from '../support/e2e/fleet-command.ts';
+import { sharedStack } from '../support/e2e/workspace.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { run } from '../support/user-shell.ts';
 
 const jest = 'jest@30.5.2';
 

@@ -1,8 +1,8 @@
 // Runs the script of `slipway user-data` in the environments that its callers have, with the real apt-get and dnf.
 
 import { describe, expect, test } from 'vitest';
-import { canRunServer, runningServer } from '../support/running-server.js';
-import { lacks } from './agent-build.js';
+import { canRunServer, runningServer } from '../support/running-server.ts';
+import { lacks } from './agent-build.ts';
 
 const extended = { tags: 'extended' };
 

@@ -1,11 +1,11 @@
 // Tests what the script of `slipway user-data` does to a machine's packages, with the real apt-get and dnf.
 
 import { describe, expect, test } from 'vitest';
-import { writeChecksums } from '../../packaging/agent/checksums.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { agentPackage, canRunServer, runningServer } from '../support/running-server.js';
-import { testPackage } from '../support/test-packages.js';
-import { smallPackage } from './agent-build.js';
+import { writeChecksums } from '../../packaging/agent/checksums.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { agentPackage, canRunServer, runningServer } from '../support/running-server.ts';
+import { testPackage } from '../support/test-packages.ts';
+import { smallPackage } from './agent-build.ts';
 
 const webd = (version: string) => ({ name: 'webd', version });
 const tool = { name: 'tool', version: '1' };

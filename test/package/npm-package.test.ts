@@ -5,12 +5,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { cloneAt, releaseTarball } from '../support/release-folder.js';
-import { run } from '../support/user-shell.js';
-import { lacks } from './agent-build.js';
-import { expectEveryEvent, expectLightImport } from './client-consumer.js';
-import { expectProvisionedAgent } from './real-agent.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { cloneAt, releaseTarball } from '../support/release-folder.ts';
+import { run } from '../support/user-shell.ts';
+import { lacks } from './agent-build.ts';
+import { expectEveryEvent, expectLightImport } from './client-consumer.ts';
+import { expectProvisionedAgent } from './real-agent.ts';
 
 const workspace = mkdtempSync(join(tmpdir(), 'slipway-package-'));
 const clone = join(workspace, 'clone');

@@ -3,12 +3,12 @@
 import { cpSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { sha256, writeChecksums } from '../../packaging/agent/checksums.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { newMachine } from '../support/user-data-machine.js';
-import { run } from '../support/user-shell.js';
-import { lacks, smallPackage } from './agent-build.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { sha256, writeChecksums } from '../../packaging/agent/checksums.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { newMachine } from '../support/user-data-machine.ts';
+import { run } from '../support/user-shell.ts';
+import { lacks, smallPackage } from './agent-build.ts';
 
 test.skipIf(lacks('actionlint', 'shellcheck'))(
   'the workflows and their scripts pass actionlint and shellcheck',

@@ -3,10 +3,10 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { startProcess } from '../support/e2e/site-processes.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { moveToFreePorts } from '../support/free-ports.js';
-import { run } from '../support/user-shell.js';
+import { startProcess } from '../support/e2e/site-processes.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { moveToFreePorts } from '../support/free-ports.ts';
+import { run } from '../support/user-shell.ts';
 
 /** Follows the README's steps for this machine. */
 export async function expectProvisionedAgent(command: string): Promise<void> {

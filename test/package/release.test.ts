@@ -11,14 +11,14 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { pinnedNode } from '../../packaging/agent/pinned-node.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { testFolder } from '../support/fakes/fake-terminal.js';
-import { cloneAt, releaseFolder, unpackReleaseBuild, untrackedPage } from '../support/release-folder.js';
-import { pathOf } from '../support/user-data-machine.js';
-import { run } from '../support/user-shell.js';
-import { lacks, verifiedFiles } from './agent-build.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { pinnedNode } from '../../packaging/agent/pinned-node.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { testFolder } from '../support/fakes/fake-terminal.ts';
+import { cloneAt, releaseFolder, unpackReleaseBuild, untrackedPage } from '../support/release-folder.ts';
+import { pathOf } from '../support/user-data-machine.ts';
+import { run } from '../support/user-shell.ts';
+import { lacks, verifiedFiles } from './agent-build.ts';
 
 const version = productVersion();
 const lacksTools = lacks('dpkg-deb', 'rpmbuild');

@@ -5,10 +5,10 @@ import { cpSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { builtFile } from '../../cli/demo/launch/programs.js';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { siteToBackUp } from '../support/backup-suite.js';
-import { startProcess, startService, startSlipway } from '../support/e2e/site-processes.js';
+import { builtFile } from '../../cli/demo/launch/programs.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { siteToBackUp } from '../support/backup-suite.ts';
+import { startProcess, startService, startSlipway } from '../support/e2e/site-processes.ts';
 
 const hasGrpcurl = spawnSync('grpcurl', ['-version']).status === 0;
 

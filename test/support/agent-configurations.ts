@@ -1,6 +1,6 @@
 // Builds agent configurations for tests.
 
-import type { Configuration } from '../../shared/agent/core/configuration.js';
+import type { Configuration } from '../../shared/agent/core/configuration.ts';
 
 /** Returns a minimal valid configuration with the given overrides. */
 export function agentConfiguration(changes: Partial<Configuration> = {}): Configuration {

@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { buildPackages } from '../../packaging/agent/archives.js';
-import { inspectRuntime } from '../../packaging/agent/runtime.js';
-import { temporaryDirectory } from './temporary-directory.js';
+import { buildPackages } from '../../packaging/agent/archives.ts';
+import { inspectRuntime } from '../../packaging/agent/runtime.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 /**
  * Returns the profile's `agent_release`.

@@ -1,12 +1,12 @@
 // Makes the calls with which a provisioner delivers new credentials to an agent.
 
 import { createPublicKey, randomBytes, webcrypto } from 'node:crypto';
-import type { Agent } from '../../shared/agent/core/agent.js';
-import type { Call } from '../../shared/agent/core/call.js';
-import type { Configuration } from '../../shared/agent/core/configuration.js';
-import { type NewCsr, newCsr } from '../../shared/agent/core/own-keys.js';
-import { agentConfiguration } from './agent-configurations.js';
-import { makeAuthority, makeCertificate } from './certificates.js';
+import type { Agent } from '../../shared/agent/core/agent.ts';
+import type { Call } from '../../shared/agent/core/call.ts';
+import type { Configuration } from '../../shared/agent/core/configuration.ts';
+import { type NewCsr, newCsr } from '../../shared/agent/core/own-keys.ts';
+import { agentConfiguration } from './agent-configurations.ts';
+import { makeAuthority, makeCertificate } from './certificates.ts';
 
 /** Generates ECDSA keys only, because RSA is too slow for tests that make hundreds. */
 export const quickCsr: NewCsr = (subject, signal) => newCsr(subject, signal, 'ec');

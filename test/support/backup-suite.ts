@@ -4,19 +4,19 @@ import { randomBytes } from 'node:crypto';
 import { appendFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { siteFile } from '../../cli/site/layout.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { allPartitions } from '../../services/provisioner/model/partition.js';
-import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
-import { RevisionStore } from '../../services/provisioner/updates/revisions/revision-store.js';
-import { systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { snapshot } from './directory-snapshot.js';
-import { slipway } from './fakes/fake-terminal.js';
-import { moveToFreePorts } from './free-ports.js';
-import { checkedInRecord } from './node-records.js';
-import { commit, times } from './store-suite.js';
-import { temporaryDirectory } from './temporary-directory.js';
+import { siteFile } from '../../cli/site/layout.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { allPartitions } from '../../services/provisioner/model/partition.ts';
+import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.ts';
+import { RevisionStore } from '../../services/provisioner/updates/revisions/revision-store.ts';
+import { systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { snapshot } from './directory-snapshot.ts';
+import { slipway } from './fakes/fake-terminal.ts';
+import { moveToFreePorts } from './free-ports.ts';
+import { checkedInRecord } from './node-records.ts';
+import { commit, times } from './store-suite.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 /** Creates a site on free ports. `ok` runs a command that must succeed, and returns its output. */
 export async function siteToBackUp(url?: string, initFlags: readonly string[] = []) {

@@ -1,9 +1,9 @@
 // Creates CAs and CA statements for tests.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { pinOf } from '../../shared/trust/ca-pin.js';
-import { type CaStatement, signStatement } from '../../shared/trust/ca-statement.js';
-import { makeAuthority, type TestCertificateOptions } from './certificates.js';
+import { pinOf } from '../../shared/trust/ca-pin.ts';
+import { type CaStatement, signStatement } from '../../shared/trust/ca-statement.ts';
+import { makeAuthority, type TestCertificateOptions } from './certificates.ts';
 
 export type TestCa = Awaited<ReturnType<typeof newCa>>;
 

@@ -10,7 +10,7 @@ import {
   SubjectKeyIdentifierExtension,
   X509Certificate,
   X509CertificateGenerator,
-} from '../../shared/trust/x509.js';
+} from '../../shared/trust/x509.ts';
 
 export type KeyKind = 'P-256' | 'ED25519' | 'RSA';
 

@@ -2,9 +2,9 @@
 
 import { Readable } from 'node:stream';
 import type { Command } from 'commander';
-import { commandNames } from '../../cli/command-table.js';
-import { slipwayCommand } from '../../cli/slipway.js';
-import type { Terminal } from '../../cli/terminal.js';
+import { commandNames } from '../../cli/command-table.ts';
+import { slipwayCommand } from '../../cli/slipway.ts';
+import type { Terminal } from '../../cli/terminal.ts';
 
 const silentTerminal: Terminal = {
   out: () => {},

@@ -1,7 +1,7 @@
 // Builds certificate signing requests for tests, including malformed ones.
 
 import { generateKeyPairSync, type KeyObject, sign } from 'node:crypto';
-import { bitString, der, oid, sequence, set } from './der.js';
+import { bitString, der, oid, sequence, set } from './der.ts';
 
 export interface CsrOptions {
   /** Common names, each in its own relative distinguished name. */

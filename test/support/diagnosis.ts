@@ -1,19 +1,19 @@
 // Connects the diagnosis and the selection of nodes to a record store, for tests without a provisioner.
 
-import type { RecordSources } from '../../services/provisioner/api/node-records.js';
-import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { partitionCount } from '../../services/provisioner/model/partition.js';
-import { diagnose } from '../../services/provisioner/monitoring/diagnosis/diagnose.js';
-import type { SiteState } from '../../services/provisioner/monitoring/diagnosis/subject.js';
+import type { RecordSources } from '../../services/provisioner/api/node-records.ts';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.ts';
+import { partitionCount } from '../../services/provisioner/model/partition.ts';
+import { diagnose } from '../../services/provisioner/monitoring/diagnosis/diagnose.ts';
+import type { SiteState } from '../../services/provisioner/monitoring/diagnosis/subject.ts';
 import {
   HealthCache,
   type HealthCacheOptions,
-} from '../../services/provisioner/monitoring/selection/health-cache.js';
+} from '../../services/provisioner/monitoring/selection/health-cache.ts';
 import {
   NodeSelector,
   type SelectorOptions,
-} from '../../services/provisioner/monitoring/selection/selector.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
+} from '../../services/provisioner/monitoring/selection/selector.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
 
 /** A site without claims, rollouts or faults. */
 export const quietSite: SiteState = {

@@ -1,18 +1,18 @@
 // A test subscriber to the event log that records the items it receives and can be stalled.
 
-import { CommitNotifier } from '../../services/provisioner/state/events/watch/commit-notifier.js';
-import { type EventFilter, everyEvent } from '../../services/provisioner/state/events/watch/filter.js';
-import { SliceCache } from '../../services/provisioner/state/events/watch/slice-cache.js';
+import { CommitNotifier } from '../../services/provisioner/state/events/watch/commit-notifier.ts';
+import { type EventFilter, everyEvent } from '../../services/provisioner/state/events/watch/filter.ts';
+import { SliceCache } from '../../services/provisioner/state/events/watch/slice-cache.ts';
 import {
   type Position,
   resolveStart,
   type Start,
-} from '../../services/provisioner/state/events/watch/start.js';
-import { type WatchItem, watch } from '../../services/provisioner/state/events/watch/watch.js';
-import { TimeSlicer } from '../../shared/async/time-slicer.js';
-import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { FakeClock } from './fakes/fake-clock.js';
-import type { FakeEventLog } from './fakes/fake-event-log.js';
+} from '../../services/provisioner/state/events/watch/start.ts';
+import { type WatchItem, watch } from '../../services/provisioner/state/events/watch/watch.ts';
+import { TimeSlicer } from '../../shared/async/time-slicer.ts';
+import { Event } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { FakeClock } from './fakes/fake-clock.ts';
+import type { FakeEventLog } from './fakes/fake-event-log.ts';
 
 /** The dependencies that all watches of one log share. */
 export class WatchHarness {

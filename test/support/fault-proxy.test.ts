@@ -1,10 +1,10 @@
 import { once } from 'node:events';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { until } from '../../cli/demo/launch/until.js';
-import { parseHostPort } from '../../shared/net/addresses.js';
-import { FakeClock } from './fakes/fake-clock.js';
-import { FaultProxy, type FaultProxyOptions } from './fault-proxy.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import { parseHostPort } from '../../shared/net/addresses.ts';
+import { FakeClock } from './fakes/fake-clock.ts';
+import { FaultProxy, type FaultProxyOptions } from './fault-proxy.ts';
 
 /** One end of a connection and the data that it has received. */
 class Side {

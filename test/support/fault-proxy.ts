@@ -1,10 +1,10 @@
 // A loopback TCP proxy that injects network faults. The mode can be changed at any time.
 
 import { createServer, type Server, type Socket } from 'node:net';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import type { Random } from '../../shared/async/random.js';
-import { formatHostPort, parseHostPort } from '../../shared/net/addresses.js';
-import { type Direction, type Peer, ProxiedConnection, type Traffic } from './proxied-connection.js';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import type { Random } from '../../shared/async/random.ts';
+import { formatHostPort, parseHostPort } from '../../shared/net/addresses.ts';
+import { type Direction, type Peer, ProxiedConnection, type Traffic } from './proxied-connection.ts';
 
 /** The fault applied to open and new connections. */
 export type ProxyMode =

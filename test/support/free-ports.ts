@@ -1,7 +1,7 @@
 // Reserves ports for tests, so that they can run beside each other and beside a site on the default ports.
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { freePorts } from '../../cli/demo/launch/ports.js';
+import { freePorts } from '../../cli/demo/launch/ports.ts';
 
 /** The ports that `slipway init` writes. */
 const defaultPorts = ['7410', '7412', '7420', '7430'] as const;

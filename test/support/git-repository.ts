@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { temporaryDirectory } from './temporary-directory.js';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 export const gitEnv: Readonly<Record<string, string>> = {
   PATH: process.env.PATH ?? '',

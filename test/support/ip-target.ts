@@ -1,6 +1,6 @@
 // Builds targets for stock grpc-js clients.
 
-import { formatHostPort, isIpv6, parseHostPort } from '../../shared/net/addresses.js';
+import { formatHostPort, isIpv6, parseHostPort } from '../../shared/net/addresses.ts';
 
 /**
  * Converts an IP address and port to a grpc-js target that needs no DNS lookup.

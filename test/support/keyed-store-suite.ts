@@ -1,8 +1,8 @@
 // The conformance suite that every KeyedStore must pass.
 
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { KeyedStore, PutResult } from '../../services/provisioner/state/store/keyed-store.js';
+import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.ts';
+import type { KeyedStore, PutResult } from '../../services/provisioner/state/store/keyed-store.ts';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
 type KeyedStorage = () => Promise<() => Promise<KeyedStore<string>>>;

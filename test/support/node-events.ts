@@ -6,14 +6,14 @@ import type {
   ProvisionedEvent,
   SightedNode,
   Sighting,
-} from '../../services/provisioner/model/node-event.js';
+} from '../../services/provisioner/model/node-event.ts';
 import {
   type BootId,
   type Identity,
   parseBootId,
   parseIdentity,
   type RunId,
-} from '../../shared/model/identity.js';
+} from '../../shared/model/identity.ts';
 
 /** @throws Error if the text is not a valid identity */
 export function identity(text: string): Identity {

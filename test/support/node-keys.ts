@@ -1,12 +1,12 @@
 // Generates keys and CSRs for fake nodes, as a real agent does.
 
 import { createPublicKey, generateKeyPairSync, type KeyObject, webcrypto } from 'node:crypto';
-import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/model/node-agent.js';
-import { signChallenge } from '../../shared/trust/challenge.js';
-import { newX25519Pair, type X25519Pair } from '../../shared/trust/key-transfer.js';
-import { rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { Pkcs10CertificateRequestGenerator } from '../../shared/trust/x509.js';
+import type { NodeCsr, NodeKey, NodeToken } from '../../services/provisioner/model/node-agent.ts';
+import { signChallenge } from '../../shared/trust/challenge.ts';
+import { newX25519Pair, type X25519Pair } from '../../shared/trust/key-transfer.ts';
+import { rawPublicKey } from '../../shared/trust/raw-keys.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { Pkcs10CertificateRequestGenerator } from '../../shared/trust/x509.ts';
 
 export class NodeKeys {
   /** The node's provisioning token. */

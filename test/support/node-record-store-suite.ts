@@ -1,13 +1,13 @@
 // The conformance suite that every NodeRecordStore must pass.
 
 import { describe, expect, it } from 'vitest';
-import { cursorOf, type SortCursor, type SortKey } from '../../services/provisioner/model/node-order.js';
-import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/node-record.js';
-import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.js';
-import type { NodeRecordStore } from '../../services/provisioner/state/store/node-record-store.js';
-import { newRunId } from '../../shared/model/identity.js';
-import { boot, identity } from './node-events.js';
-import { checkedInRecord, nodeRecord } from './node-records.js';
+import { cursorOf, type SortCursor, type SortKey } from '../../services/provisioner/model/node-order.ts';
+import type { NodeFilter, NodeRecord } from '../../services/provisioner/model/node-record.ts';
+import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.ts';
+import type { NodeRecordStore } from '../../services/provisioner/state/store/node-record-store.ts';
+import { newRunId } from '../../shared/model/identity.ts';
+import { boot, identity } from './node-events.ts';
+import { checkedInRecord, nodeRecord } from './node-records.ts';
 
 /** Creates empty storage for one test, and returns a function that opens a store on it. The suite closes the stores. */
 export type NodeRecordStorage = () => Promise<() => Promise<NodeRecordStore>>;

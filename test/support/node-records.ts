@@ -1,9 +1,9 @@
 // Sample node records.
 
-import type { NodeRecord } from '../../services/provisioner/model/node-record.js';
-import type { RecordedEventSource } from '../../services/provisioner/state/records/node-records.js';
-import { newRecord } from '../../services/provisioner/state/records/record-change.js';
-import { identity } from './node-events.js';
+import type { NodeRecord } from '../../services/provisioner/model/node-record.ts';
+import type { RecordedEventSource } from '../../services/provisioner/state/records/node-records.ts';
+import { newRecord } from '../../services/provisioner/state/records/record-change.ts';
+import { identity } from './node-events.ts';
 
 /** An empty event log. */
 export const noRecordedEvents: RecordedEventSource = {

@@ -3,11 +3,11 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { createApp } from '../../services/provisioner/app.js';
-import { loadProvisionerConfig } from '../../services/provisioner/config.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { siteToBackUp } from './backup-suite.js';
-import { slipway } from './fakes/fake-terminal.js';
+import { createApp } from '../../services/provisioner/app.ts';
+import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { siteToBackUp } from './backup-suite.ts';
+import { slipway } from './fakes/fake-terminal.ts';
 
 /** Creates a site whose provisioners cannot read certs/operators/, as in a container. @param url the database of a cluster */
 export async function siteWithLaptops(url?: string) {

@@ -1,9 +1,9 @@
 // A test organisation with a fixed issuer chain, and the signing token that lets its provisioner issue tokens.
 
 import { sign } from 'node:crypto';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
-import { TrustError } from '../../shared/trust/trust-error.js';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.ts';
+import { parseSigningKey, signToken } from '../../shared/trust/signing-key.ts';
+import { TrustError } from '../../shared/trust/trust-error.ts';
 
 /** The issue time of all test tokens, in Unix seconds. */
 export const issuedAt = 1_750_000_000;

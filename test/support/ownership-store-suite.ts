@@ -2,9 +2,9 @@
 
 import { randomUUID } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import type { ClusterView, MemberInfo } from '../../services/provisioner/model/member.js';
-import { allPartitions } from '../../services/provisioner/model/partition.js';
-import type { Heartbeat, OwnershipStore } from '../../services/provisioner/state/store/ownership-store.js';
+import type { ClusterView, MemberInfo } from '../../services/provisioner/model/member.ts';
+import { allPartitions } from '../../services/provisioner/model/partition.ts';
+import type { Heartbeat, OwnershipStore } from '../../services/provisioner/state/store/ownership-store.ts';
 
 export interface OwnershipFixture {
   /** Returns a connection to the same empty store. */

@@ -5,7 +5,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir, userInfo } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { pinnedNode } from '../../packaging/agent/pinned-node.js';
+import { pinnedNode } from '../../packaging/agent/pinned-node.ts';
 
 const run = promisify(execFile);
 

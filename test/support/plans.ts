@@ -1,15 +1,15 @@
 // Sample inputs for deliveries and plans, and a store of deliveries in memory.
 
-import type { HelperInput } from '../../services/provisioner/model/helper.js';
-import { MemoryKeyedStore } from '../../services/provisioner/state/store/local/memory-keyed-store.js';
-import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.js';
+import type { HelperInput } from '../../services/provisioner/model/helper.ts';
+import { MemoryKeyedStore } from '../../services/provisioner/state/store/local/memory-keyed-store.ts';
+import { MemoryRecordStore } from '../../services/provisioner/state/store/local/memory-record-store.ts';
 import {
   StoredDeliveries,
   type StoredDeliveriesOptions,
-} from '../../services/provisioner/updates/deliveries/deliveries.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { identity } from './node-events.js';
+} from '../../services/provisioner/updates/deliveries/deliveries.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { identity } from './node-events.ts';
 
 export function inputFor(name: string, facts: object = {}): HelperInput {
   const lists = { agents: [], classes: [], collectives: [], dataPlugins: [] };

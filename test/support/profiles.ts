@@ -2,15 +2,15 @@
 
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { ProfileFiles } from '../../services/provisioner/content/profiles/files.js';
-import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/content/profiles/load.js';
+import { ProfileFiles } from '../../services/provisioner/content/profiles/files.ts';
+import { type LoadedProfiles, loadProfiles } from '../../services/provisioner/content/profiles/load.ts';
 import {
   evaluateProfiles,
   type ProfileSet,
-} from '../../services/provisioner/content/profiles/profile-set.js';
-import type { SiteFeatures } from '../../services/provisioner/content/profiles/warnings.js';
-import type { Identity } from '../../shared/model/identity.js';
-import { temporaryDirectory } from './temporary-directory.js';
+} from '../../services/provisioner/content/profiles/profile-set.ts';
+import type { SiteFeatures } from '../../services/provisioner/content/profiles/warnings.ts';
+import type { Identity } from '../../shared/model/identity.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 type Files = Readonly<Record<string, string | Buffer>>;
 

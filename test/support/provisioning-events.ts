@@ -1,8 +1,8 @@
 // Sample provisioning events of every type.
 
-import type { ProvisioningEvent } from '../../services/provisioner/model/event.js';
-import { newRunId, type RunId } from '../../shared/model/identity.js';
-import { boot, identity } from './node-events.js';
+import type { ProvisioningEvent } from '../../services/provisioner/model/event.ts';
+import { newRunId, type RunId } from '../../shared/model/identity.ts';
+import { boot, identity } from './node-events.ts';
 
 type Type = ProvisioningEvent['type'];
 type OfType<T extends Type> = Extract<ProvisioningEvent, { readonly type: T }>;

@@ -2,8 +2,8 @@
 // data.
 
 import { connect, type Socket } from 'node:net';
-import type { Clock } from '../../shared/async/clock.js';
-import { Flow } from './proxied-flow.js';
+import type { Clock } from '../../shared/async/clock.ts';
+import { Flow } from './proxied-flow.ts';
 
 export type Direction = 'TO_SERVER' | 'TO_CLIENT';
 export type Peer = 'CLIENT' | 'SERVER';

@@ -1,7 +1,7 @@
 // One direction of a proxied connection. Forwards chunks in order, delays them or discards them.
 
 import type { Socket } from 'node:net';
-import type { Clock, Timer } from '../../shared/async/clock.js';
+import type { Clock, Timer } from '../../shared/async/clock.ts';
 
 export interface FlowOptions {
   readonly clock: Clock;

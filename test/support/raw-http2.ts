@@ -8,7 +8,7 @@ import {
 } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { parseHostPort } from '../../shared/net/addresses.js';
+import { parseHostPort } from '../../shared/net/addresses.ts';
 
 export const healthCheck = '/grpc.health.v1.Health/Check';
 export const healthWatch = '/grpc.health.v1.Health/Watch';

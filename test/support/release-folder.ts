@@ -3,10 +3,10 @@
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { projectRoot } from '../../cli/files/project-root.js';
-import { productVersion } from '../../shared/telemetry/version.js';
-import { pinnedNodeEnv } from './pinned-node.js';
-import { run } from './user-shell.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
+import { productVersion } from '../../shared/telemetry/version.ts';
+import { pinnedNodeEnv } from './pinned-node.ts';
+import { run } from './user-shell.ts';
 
 /** An untracked file in the clone that `releaseFolder` builds. `npm pack` alone would include it. */
 export const untrackedPage = 'docs/private-notes.md';

@@ -4,12 +4,12 @@ import { X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { saveRotation } from '../../cli/site/ca/rotation.js';
-import { createRotation, missingWrites } from '../../cli/site/ca/rotation-files.js';
-import { keySha256 } from '../../shared/trust/ca-pin.js';
-import { readProvisioningToken } from '../../shared/trust/provisioning-token.js';
-import { siteToBackUp, storesOf } from './backup-suite.js';
-import { slipway } from './fakes/fake-terminal.js';
+import { saveRotation } from '../../cli/site/ca/rotation.ts';
+import { createRotation, missingWrites } from '../../cli/site/ca/rotation-files.ts';
+import { keySha256 } from '../../shared/trust/ca-pin.ts';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
+import { siteToBackUp, storesOf } from './backup-suite.ts';
+import { slipway } from './fakes/fake-terminal.ts';
 
 type Site = Awaited<ReturnType<typeof adminSite>>;
 

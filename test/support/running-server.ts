@@ -7,10 +7,10 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { writeChecksums } from '../../packaging/agent/checksums.js';
-import { listenAnywhere } from './e2e/listen.js';
-import { slipway, testFolder } from './fakes/fake-terminal.js';
-import { type Format, type TestPackage, testPackage, writeRepository } from './test-packages.js';
+import { writeChecksums } from '../../packaging/agent/checksums.ts';
+import { listenAnywhere } from './e2e/listen.ts';
+import { slipway, testFolder } from './fakes/fake-terminal.ts';
+import { type Format, type TestPackage, testPackage, writeRepository } from './test-packages.ts';
 
 const standardPath = '/usr/sbin:/usr/bin:/sbin:/bin';
 

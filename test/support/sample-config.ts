@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { commonFields } from '../../shared/config/common.js';
+import { commonFields } from '../../shared/config/common.ts';
 import {
   duration,
   enumOf,
@@ -15,9 +15,9 @@ import {
   secret,
   unsupportedSetting,
   wholeNumber,
-} from '../../shared/config/fields.js';
-import { type ConfigSource, loadConfig } from '../../shared/config/load.js';
-import { ConfigError } from '../../shared/config-error.js';
+} from '../../shared/config/fields.ts';
+import { type ConfigSource, loadConfig } from '../../shared/config/load.ts';
+import { ConfigError } from '../../shared/config-error.ts';
 
 /** The smallest valid configuration. */
 export const minimalConfig = 'tls: {mode: insecure}\ndiscovery: [d1.example.net:7412]\n';

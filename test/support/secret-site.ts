@@ -3,10 +3,10 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { SecretStore } from '../../services/provisioner/content/profiles/secrets/secret-store.js';
-import { readDigestKey } from '../../services/provisioner/updates/deliveries/digest-key.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { publishRevision, siteToBackUp, storesOf } from './backup-suite.js';
+import { SecretStore } from '../../services/provisioner/content/profiles/secrets/secret-store.ts';
+import { readDigestKey } from '../../services/provisioner/updates/deliveries/digest-key.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { publishRevision, siteToBackUp, storesOf } from './backup-suite.ts';
 
 export const otherKey = `${'x'.repeat(64)}\n`;
 

@@ -1,18 +1,18 @@
 // A test site's key, which signs and verifies provisioning tokens and signs server tokens.
 
 import { randomBytes } from 'node:crypto';
-import type { SigningSource, SigningState } from '../../services/provisioner/content/tokens/signing.js';
-import { newKsuid } from '../../shared/trust/ksuid.js';
+import type { SigningSource, SigningState } from '../../services/provisioner/content/tokens/signing.ts';
+import { newKsuid } from '../../shared/trust/ksuid.ts';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
-} from '../../shared/trust/mint-provisioning-token.js';
-import { Secret } from '../../shared/trust/secret.js';
-import { createServerTokenIssuer } from '../../shared/trust/server-token.js';
-import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
-import { TokenVerifier } from '../../shared/trust/token-verifier.js';
-import { parseVerificationKey, type VerificationKey } from '../../shared/trust/verification-key.js';
-import { issuedAt, issuerClaims, publicOf } from './organization.js';
+} from '../../shared/trust/mint-provisioning-token.ts';
+import { Secret } from '../../shared/trust/secret.ts';
+import { createServerTokenIssuer } from '../../shared/trust/server-token.ts';
+import { parseSigningKey, signToken } from '../../shared/trust/signing-key.ts';
+import { TokenVerifier } from '../../shared/trust/token-verifier.ts';
+import { parseVerificationKey, type VerificationKey } from '../../shared/trust/verification-key.ts';
+import { issuedAt, issuerClaims, publicOf } from './organization.ts';
 
 export class SiteKeys {
   /** Hex. */

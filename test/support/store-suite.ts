@@ -3,21 +3,21 @@
 
 import { statSync } from 'node:fs';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { eventEncoder } from '../../services/provisioner/api/convert-event.js';
-import type { Order } from '../../services/provisioner/model/log-reader.js';
-import { newCursor } from '../../services/provisioner/model/webhook.js';
-import type { MemberConfig } from '../../services/provisioner/settings/cluster.js';
-import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.js';
-import type { EventStore } from '../../services/provisioner/state/events/log/event-store.js';
-import { headerOf } from '../../services/provisioner/state/events/log/header.js';
-import { type Clock, systemClock } from '../../shared/async/clock.js';
-import { Event } from '../../shared/gen/slipway/provisioner/v1/events.js';
-import { newRunId } from '../../shared/model/identity.js';
-import { silentLogger } from '../../shared/telemetry/logger.js';
-import { numbers } from './harnesses/event-log-harness.js';
-import { identity } from './node-events.js';
-import { event, sampleEvents } from './provisioning-events.js';
-import { temporaryDirectory } from './temporary-directory.js';
+import { eventEncoder } from '../../services/provisioner/api/convert-event.ts';
+import type { Order } from '../../services/provisioner/model/log-reader.ts';
+import { newCursor } from '../../services/provisioner/model/webhook.ts';
+import type { MemberConfig } from '../../services/provisioner/settings/cluster.ts';
+import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.ts';
+import type { EventStore } from '../../services/provisioner/state/events/log/event-store.ts';
+import { headerOf } from '../../services/provisioner/state/events/log/header.ts';
+import { type Clock, systemClock } from '../../shared/async/clock.ts';
+import { Event } from '../../shared/gen/slipway/provisioner/v1/events.ts';
+import { newRunId } from '../../shared/model/identity.ts';
+import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { numbers } from './harnesses/event-log-harness.ts';
+import { identity } from './node-events.ts';
+import { event, sampleEvents } from './provisioning-events.ts';
+import { temporaryDirectory } from './temporary-directory.ts';
 
 export interface TestStoreOptions {
   readonly member?: MemberConfig | undefined;

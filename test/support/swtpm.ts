@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { until } from '../../cli/demo/launch/until.js';
+import { until } from '../../cli/demo/launch/until.ts';
 
 export const hasSwtpm = ['swtpm', 'swtpm_setup', 'tpm2_getcap'].every(
   (program) => spawnSync(program, ['--version']).error === undefined,

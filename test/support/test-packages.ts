@@ -3,8 +3,8 @@
 import { execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { sha256 } from '../../packaging/agent/checksums.js';
-import { testFolder } from './fakes/fake-terminal.js';
+import { sha256 } from '../../packaging/agent/checksums.ts';
+import { testFolder } from './fakes/fake-terminal.ts';
 
 export type Format = 'deb' | 'rpm';
 

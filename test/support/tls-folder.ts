@@ -3,8 +3,8 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { TlsPaths } from '../../shared/tls/tls-files.js';
-import type { TestCertificate } from './certificates.js';
+import type { TlsPaths } from '../../shared/tls/tls-files.ts';
+import type { TestCertificate } from './certificates.ts';
 
 export class TlsFolder {
   readonly path = mkdtempSync(join(tmpdir(), 'slipway-tls-'));

@@ -7,8 +7,8 @@ import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { readOrEmpty } from '../../shared/files/text-file.js';
-import { slipway, testFolder } from './fakes/fake-terminal.js';
+import { readOrEmpty } from '../../shared/files/text-file.ts';
+import { slipway, testFolder } from './fakes/fake-terminal.ts';
 
 const basics =
   'base64 cat cut dirname grep gzip head mkdir mktemp mv od rm sed sha256sum sort tail tar tr wc'.split(' ');

@@ -1,7 +1,7 @@
 // A fixed view for rendering tests: noon UTC on 1 January 2030, without colour.
 
-import { calendarOf } from '../../cli/presentation/text/calendar.js';
-import type { View } from '../../cli/presentation/text/view.js';
+import { calendarOf } from '../../cli/presentation/text/calendar.ts';
+import type { View } from '../../cli/presentation/text/view.ts';
 
 export const noon = Date.UTC(2030, 0, 1, 12, 0, 0);
 

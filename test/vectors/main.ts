@@ -3,7 +3,7 @@
 
 import { resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { runVectors, VectorsError } from './run-vectors.js';
+import { runVectors, VectorsError } from './run-vectors.ts';
 
 const ownFolder = fileURLToPath(new URL('.', import.meta.url));
 // npm runs scripts in the project root, so resolve a relative DIR against the caller's directory.

@@ -2,10 +2,10 @@
 // issued.
 
 import { sign } from 'node:crypto';
-import { newKsuid } from '../../shared/trust/ksuid.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.js';
-import { createServerTokenIssuer, type ServerTokenClaims } from '../../shared/trust/server-token.js';
-import { parseSigningKey, signToken } from '../../shared/trust/signing-key.js';
+import { newKsuid } from '../../shared/trust/ksuid.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../shared/trust/raw-keys.ts';
+import { createServerTokenIssuer, type ServerTokenClaims } from '../../shared/trust/server-token.ts';
+import { parseSigningKey, signToken } from '../../shared/trust/signing-key.ts';
 
 const signingSeed = '01'.repeat(32);
 const organisationSeed = '02'.repeat(32);

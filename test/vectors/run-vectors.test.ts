@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { runVectors } from './run-vectors.js';
+import { runVectors } from './run-vectors.ts';
 
 const ownFolder = fileURLToPath(new URL('.', import.meta.url));
 let folder: string;

@@ -2,15 +2,15 @@
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type CaseResult, type Checker, MalformedFileError } from './checker.js';
-import { csr } from './checkers/csr.js';
-import { denyRegex } from './checkers/deny-regex.js';
-import { durations } from './checkers/durations.js';
-import { ecdh } from './checkers/ecdh.js';
-import { helperReplies } from './checkers/helper-replies.js';
-import { jwt } from './checkers/jwt.js';
-import { shellquote } from './checkers/shellquote.js';
-import { versionCompare } from './checkers/version-compare.js';
+import { type CaseResult, type Checker, MalformedFileError } from './checker.ts';
+import { csr } from './checkers/csr.ts';
+import { denyRegex } from './checkers/deny-regex.ts';
+import { durations } from './checkers/durations.ts';
+import { ecdh } from './checkers/ecdh.ts';
+import { helperReplies } from './checkers/helper-replies.ts';
+import { jwt } from './checkers/jwt.ts';
+import { shellquote } from './checkers/shellquote.ts';
+import { versionCompare } from './checkers/version-compare.ts';
 
 /** The folder cannot be used. */
 export class VectorsError extends Error {

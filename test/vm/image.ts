@@ -6,7 +6,7 @@ import { existsSync, mkdirSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { projectRoot } from '../../cli/files/project-root.js';
+import { projectRoot } from '../../cli/files/project-root.ts';
 
 const tools = ['qemu-system-x86_64', 'socat', 'debootstrap', 'mkfs.ext4'];
 

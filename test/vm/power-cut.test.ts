@@ -6,12 +6,12 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { stringify } from 'yaml';
-import { buildRelease } from '../support/agent-release.js';
-import { profilesOnly } from '../support/e2e/node-keys/profiled-node.js';
-import { KeySite } from '../support/e2e/node-keys/site.js';
-import { freezeAfterRename, frozen } from './freeze.js';
-import { buildArchive } from './image.js';
-import { Vm } from './vm.js';
+import { buildRelease } from '../support/agent-release.ts';
+import { profilesOnly } from '../support/e2e/node-keys/profiled-node.ts';
+import { KeySite } from '../support/e2e/node-keys/site.ts';
+import { freezeAfterRename, frozen } from './freeze.ts';
+import { buildArchive } from './image.ts';
+import { Vm } from './vm.ts';
 
 const identity = 'vm-1';
 const directory = '/srv/app';

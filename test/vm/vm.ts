@@ -6,9 +6,9 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
-import { until } from '../../cli/demo/launch/until.js';
-import type { KeySite, Settings } from '../support/e2e/node-keys/site.js';
-import { baseImage, run } from './image.js';
+import { until } from '../../cli/demo/launch/until.ts';
+import type { KeySite, Settings } from '../support/e2e/node-keys/site.ts';
+import { baseImage, run } from './image.ts';
 
 /** The address at which the guest finds the forwarded ports. */
 const hostAddress = '10.0.2.100';

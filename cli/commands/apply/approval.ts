@@ -1,23 +1,23 @@
 // Shows a change's review, and applies it if the admin agrees.
 
-import { shortChange } from '../../../shared/model/change-id.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import { confirm, describeQuestion, type Question } from '../../confirm.js';
-import { listChanges } from '../../connection/changes.js';
-import { labelSite } from '../../connection/site-label.js';
-import { examples, failedChangeAdvice } from '../../presentation/describe/attention.js';
-import { changeName } from '../../presentation/describe/changes.js';
-import { wrap } from '../../presentation/text/wrap.js';
-import { textOutput } from '../../rollout/follow.js';
-import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
-import { paceOf, unstartedDocument } from '../../rollout/start.js';
-import { commitRefusal, recordCommit } from './commit-order.js';
-import { followChange, type Outcome } from './follow-change.js';
-import { proposeCandidate, proposeUndo } from './proposal.js';
-import { prepareReview, type Review, warnAboutReview } from './review.js';
-import { reviewText } from './review-text.js';
-import type { Context, Flags } from './runner.js';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import { confirm, describeQuestion, type Question } from '../../confirm.ts';
+import { listChanges } from '../../connection/changes.ts';
+import { labelSite } from '../../connection/site-label.ts';
+import { examples, failedChangeAdvice } from '../../presentation/describe/attention.ts';
+import { changeName } from '../../presentation/describe/changes.ts';
+import { wrap } from '../../presentation/text/wrap.ts';
+import { textOutput } from '../../rollout/follow.ts';
+import { leftOutText, noUpdateText } from '../../rollout/left-out.ts';
+import { paceOf, unstartedDocument } from '../../rollout/start.ts';
+import { commitRefusal, recordCommit } from './commit-order.ts';
+import { followChange, type Outcome } from './follow-change.ts';
+import { proposeCandidate, proposeUndo } from './proposal.ts';
+import { prepareReview, type Review, warnAboutReview } from './review.ts';
+import { reviewText } from './review-text.ts';
+import type { Context, Flags } from './runner.ts';
 
 /** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
 export async function askAndApply(

@@ -2,7 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Transport } from '../../../client/transport.js';
+import { Transport } from '../../../client/transport.ts';
 import {
   ApplyChangeResponse,
   Change,
@@ -10,26 +10,26 @@ import {
   ListChangesResponse,
   PlanChangeResponse,
   ProposeUndoResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { ListNodeRecordsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { ListNodeRecordsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   ChangeResult,
   ListRevisionsResponse,
   PlanCandidateResponse,
   ProposeRevisionResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+} from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   GetRolloutResponse,
   RolloutOperation,
   RolloutState,
   StartRolloutResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { type SlipwayOptions, slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { type SlipwayOptions, slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 type Request = Readonly<Record<string, unknown>>;
 /** By the name of the RPC. `nth` counts its calls from 1. */

@@ -1,29 +1,29 @@
 // The `slipway apply` command: reviews a change of the profiles, asks the provisioner to apply it, and follows it.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { expandHome } from '../../../shared/files/home.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
-import { provisionerWithoutChanges } from '../../connection/compat/older-provisioner.js';
-import { isUnimplemented } from '../../connection/extra.js';
-import { addConnectionOptions } from '../../connection/options.js';
-import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
-import { hasFilter } from '../../options/node-filter.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { checkLeftOutNodes, failingLeftOut } from '../../rollout/service-findings.js';
-import { addRolloutOptions, addUpdateOptions, waitMsOf } from '../../rollout/start.js';
-import { readCheckedCheckout } from '../../site/git/checked-checkout.js';
-import { describeCommit } from '../../site/git/commit.js';
-import { Git } from '../../site/git/run.js';
-import { defaultProfilesFile } from '../../site/profiles.js';
-import type { Terminal } from '../../terminal.js';
-import { askAboutSkipped, askAndApply, earlierFailure } from './approval.js';
-import { isDirty } from './commit-order.js';
-import { OlderRunner } from './compat/older-runner.js';
-import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.js';
-import { plansWithFindings, prepareReview, type Review } from './review.js';
-import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.js';
-import { StoredRunner } from './stored-runner.js';
+import { expandHome } from '../../../shared/files/home.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.ts';
+import { provisionerWithoutChanges } from '../../connection/compat/older-provisioner.ts';
+import { isUnimplemented } from '../../connection/extra.ts';
+import { addConnectionOptions } from '../../connection/options.ts';
+import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.ts';
+import { hasFilter } from '../../options/node-filter.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { checkLeftOutNodes, failingLeftOut } from '../../rollout/service-findings.ts';
+import { addRolloutOptions, addUpdateOptions, waitMsOf } from '../../rollout/start.ts';
+import { readCheckedCheckout } from '../../site/git/checked-checkout.ts';
+import { describeCommit } from '../../site/git/commit.ts';
+import { Git } from '../../site/git/run.ts';
+import { defaultProfilesFile } from '../../site/profiles.ts';
+import type { Terminal } from '../../terminal.ts';
+import { askAboutSkipped, askAndApply, earlierFailure } from './approval.ts';
+import { isDirty } from './commit-order.ts';
+import { OlderRunner } from './compat/older-runner.ts';
+import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.ts';
+import { plansWithFindings, prepareReview, type Review } from './review.ts';
+import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.ts';
+import { StoredRunner } from './stored-runner.ts';
 
 const maxTitleLength = 200;
 

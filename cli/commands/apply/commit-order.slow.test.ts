@@ -1,20 +1,20 @@
 import { rmSync } from 'node:fs';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { Transport } from '../../../client/transport.js';
+import { Transport } from '../../../client/transport.ts';
 import {
   ApplyChangeResponse,
   PlanChangeResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   ListRevisionsResponse,
   ProposeRevisionResponse,
   type Revision,
-} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { gitEnv, Repository } from '../../../test/support/git-repository.js';
-import { oneProfile } from '../../../test/support/profiles.js';
+} from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { gitEnv, Repository } from '../../../test/support/git-repository.ts';
+import { oneProfile } from '../../../test/support/profiles.ts';
 
 const profiles = oneProfile('files: [{ path: motd, content: a }]');
 const sameFiles = { id: 'aaaaaaaa11' };

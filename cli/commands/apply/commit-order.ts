@@ -4,14 +4,14 @@
 // been undone. After an undo, it is therefore the earlier revision's again. A checkout with the files of the current
 // revision is never refused. With --yes or at a terminal, its commit becomes the site's if it is newer.
 
-import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
-import { type Ancestry, ancestryOf } from '../../site/git/ancestry.js';
-import { Git, GitError } from '../../site/git/run.js';
-import type { Proposal } from './proposal.js';
-import type { Context, Flags } from './runner.js';
+import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { shortCommit } from '../../presentation/describe/revisions.ts';
+import { type Ancestry, ancestryOf } from '../../site/git/ancestry.ts';
+import { Git, GitError } from '../../site/git/run.ts';
+import type { Proposal } from './proposal.ts';
+import type { Context, Flags } from './runner.ts';
 
 export interface CommitOrder {
   readonly siteCommit: string;

@@ -1,33 +1,33 @@
 // Compares a candidate's files with those of the current revision, and its text with what each node has.
 
-import { pageSize } from '../../../client/pages.js';
-import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { ConfigError } from '../../../shared/config-error.js';
+import { pageSize } from '../../../client/pages.ts';
+import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
 import {
   FleetServiceService,
   NodeFilter,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import type { Connection } from '../../connection/connect.js';
-import { profileInputPages } from '../../connection/profile-inputs.js';
-import { recordPages } from '../../connection/records.js';
-import { fetchBundle } from '../../connection/revisions.js';
-import { examples } from '../../presentation/describe/attention.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import type { Connection } from '../../connection/connect.ts';
+import { profileInputPages } from '../../connection/profile-inputs.ts';
+import { recordPages } from '../../connection/records.ts';
+import { fetchBundle } from '../../connection/revisions.ts';
+import { examples } from '../../presentation/describe/attention.ts';
 import {
   type ComparedInput,
   compareNodes,
   DiffLimitError,
   type DiffReport,
   defaultLimits,
-} from '../../presentation/diff/report.js';
-import { type ReportNodes, withNodeProgress } from '../../presentation/text/progress.js';
-import type { Terminal } from '../../terminal.js';
-import { type Proposal, readStored } from './proposal.js';
-import type { ChangePlan, Context } from './runner.js';
+} from '../../presentation/diff/report.ts';
+import { type ReportNodes, withNodeProgress } from '../../presentation/text/progress.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type Proposal, readStored } from './proposal.ts';
+import type { ChangePlan, Context } from './runner.ts';
 
 export interface FileChange {
   readonly path: string;

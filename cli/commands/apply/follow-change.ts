@@ -6,18 +6,18 @@ import {
   ChangeServiceService,
   type LeftOutCounts,
   type NodeNames,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { Rollout, RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
-import { extra } from '../../connection/extra.js';
-import { printableLines } from '../../presentation/text/multiline.js';
-import { wrap } from '../../presentation/text/wrap.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { Rollout, RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import { extra } from '../../connection/extra.ts';
+import { printableLines } from '../../presentation/text/multiline.ts';
+import { wrap } from '../../presentation/text/wrap.ts';
 import {
   detachedDocument,
   endErrorOf,
@@ -27,14 +27,14 @@ import {
   showProgress,
   showSummary,
   textOutput,
-} from '../../rollout/follow.js';
-import { leftOutText, noUpdateText } from '../../rollout/left-out.js';
-import { undoCommand, undoLines } from '../../rollout/report.js';
-import { startedText, unstartedDocument, waitMsOf } from '../../rollout/start.js';
-import type { Review } from './review.js';
-import { revertAdvice, withdrawnLines } from './review-text.js';
-import type { Context, Flags } from './runner.js';
-import { hasSelected } from './stored-runner.js';
+} from '../../rollout/follow.ts';
+import { leftOutText, noUpdateText } from '../../rollout/left-out.ts';
+import { undoCommand, undoLines } from '../../rollout/report.ts';
+import { startedText, unstartedDocument, waitMsOf } from '../../rollout/start.ts';
+import type { Review } from './review.ts';
+import { revertAdvice, withdrawnLines } from './review-text.ts';
+import type { Context, Flags } from './runner.ts';
+import { hasSelected } from './stored-runner.ts';
 
 export interface Outcome {
   readonly document: RolloutDocument;

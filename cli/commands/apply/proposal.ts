@@ -1,12 +1,12 @@
 // Reads the revision that the command applies, and proposes it to the provisioner.
 
-import { ChangeApi, type ChangeSource } from '../../../client/change-api.js';
-import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { Change, type UndoDefaults } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { ProposeRevisionResponse } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { CommandError } from '../../command-error.js';
-import { fetchBundle } from '../../connection/revisions.js';
-import type { Call } from '../../rollout/follow.js';
+import { ChangeApi, type ChangeSource } from '../../../client/change-api.ts';
+import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
+import { Change, type UndoDefaults } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { ProposeRevisionResponse } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { CommandError } from '../../command-error.ts';
+import { fetchBundle } from '../../connection/revisions.ts';
+import type { Call } from '../../rollout/follow.ts';
 
 export interface Candidate {
   readonly bundle: Bundle;

@@ -1,26 +1,26 @@
 // Formats what an admin reads before a change is applied.
 
 import { isDeepStrictEqual } from 'node:util';
-import { formatDuration } from '../../../shared/config/durations.js';
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { examples } from '../../presentation/describe/attention.js';
-import { changeAuthor, changeTitle } from '../../presentation/describe/changes.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
-import { PlanDiffs } from '../../presentation/plan/diffs.js';
-import { grouped, isListed } from '../../presentation/plan/groups.js';
-import { groupLines, totalsLine } from '../../presentation/plan/lines.js';
-import { colourise, type Style } from '../../presentation/text/style.js';
-import type { View } from '../../presentation/text/view.js';
-import { indented, wrap } from '../../presentation/text/wrap.js';
-import { waitMsOf } from '../../rollout/start.js';
-import { isDirty } from './commit-order.js';
-import type { Review } from './review.js';
-import { type Flags, titleOf } from './runner.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { examples } from '../../presentation/describe/attention.ts';
+import { changeAuthor, changeTitle } from '../../presentation/describe/changes.ts';
+import { shortCommit } from '../../presentation/describe/revisions.ts';
+import { PlanDiffs } from '../../presentation/plan/diffs.ts';
+import { grouped, isListed } from '../../presentation/plan/groups.ts';
+import { groupLines, totalsLine } from '../../presentation/plan/lines.ts';
+import { colourise, type Style } from '../../presentation/text/style.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { indented, wrap } from '../../presentation/text/wrap.ts';
+import { waitMsOf } from '../../rollout/start.ts';
+import { isDirty } from './commit-order.ts';
+import type { Review } from './review.ts';
+import { type Flags, titleOf } from './runner.ts';
 
 interface Layout {
   readonly isFull: boolean;

@@ -1,32 +1,32 @@
 // Collects what an admin reviews before a change, and warns about its risks.
 
-import { Contexts } from '../../../client/contexts.js';
-import { addressVariable } from '../../../client/settings.js';
-import { columnName, columnProblem } from '../../../services/provisioner/offline/profiles.js';
-import type { ChangeOptions } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { quote } from '../../../shared/text.js';
-import { UsageError } from '../../command-error.js';
-import { checkFilter } from '../../connection/names.js';
-import { warnAboutObstacle } from '../../connection/obstacle.js';
-import { failedElsewhere, planApiOf } from '../../connection/plan.js';
-import { filterOf, hasFilter } from '../../options/node-filter.js';
-import { withNodeProgress } from '../../presentation/text/progress.js';
-import { warnAboutServices } from '../../rollout/service-findings.js';
+import { Contexts } from '../../../client/contexts.ts';
+import { addressVariable } from '../../../client/settings.ts';
+import { columnName, columnProblem } from '../../../services/provisioner/offline/profiles.ts';
+import type { ChangeOptions } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { quote } from '../../../shared/text.ts';
+import { UsageError } from '../../command-error.ts';
+import { checkFilter } from '../../connection/names.ts';
+import { warnAboutObstacle } from '../../connection/obstacle.ts';
+import { failedElsewhere, planApiOf } from '../../connection/plan.ts';
+import { filterOf, hasFilter } from '../../options/node-filter.ts';
+import { withNodeProgress } from '../../presentation/text/progress.ts';
+import { warnAboutServices } from '../../rollout/service-findings.ts';
 import {
   warnAbout,
   warnAboutFailuresElsewhere,
   warnAboutNodes,
   warnAboutRestore,
-} from '../../rollout/update-warnings.js';
-import { warnOnce } from '../../terminal.js';
-import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.js';
-import { type Comparison, compareWithNodes } from './comparison.js';
-import { withoutHelperNodes } from './compat/helper-nodes.js';
-import type { Proposal } from './proposal.js';
-import type { ChangePlan, Context } from './runner.js';
+} from '../../rollout/update-warnings.ts';
+import { warnOnce } from '../../terminal.ts';
+import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.ts';
+import { type Comparison, compareWithNodes } from './comparison.ts';
+import { withoutHelperNodes } from './compat/helper-nodes.ts';
+import type { Proposal } from './proposal.ts';
+import type { ChangePlan, Context } from './runner.ts';
 
 export interface Review extends ChangePlan, Comparison {
   readonly proposal: Proposal;

@@ -1,21 +1,21 @@
 // The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
 
-import type { WaitOptions } from '../../../client/change-api.js';
+import type { WaitOptions } from '../../../client/change-api.ts';
 import {
   type Change,
   ChangeOptions,
   type LeftOutCounts,
   type PlanChangeResponse,
   type ReviewedNodes,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
-import { filterOf } from '../../options/node-filter.js';
-import type { ReportNodes } from '../../presentation/text/progress.js';
-import { sumLeftOut } from '../../rollout/left-out.js';
-import { type Provisioner, type RolloutFlags, waitMsOf } from '../../rollout/start.js';
-import type { Terminal } from '../../terminal.js';
-import type { Proposal } from './proposal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.ts';
+import { filterOf } from '../../options/node-filter.ts';
+import type { ReportNodes } from '../../presentation/text/progress.ts';
+import { sumLeftOut } from '../../rollout/left-out.ts';
+import { type Provisioner, type RolloutFlags, waitMsOf } from '../../rollout/start.ts';
+import type { Terminal } from '../../terminal.ts';
+import type { Proposal } from './proposal.ts';
 
 export interface Flags extends RolloutFlags {
   readonly revision?: string;

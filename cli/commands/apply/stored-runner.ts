@@ -1,21 +1,21 @@
 // Plans and follows a change that the provisioner stores and carries out.
 
 import { randomUUID } from 'node:crypto';
-import { ChangeApi, hasReason, UncertainChangeError } from '../../../client/change-api.js';
+import { ChangeApi, hasReason, UncertainChangeError } from '../../../client/change-api.ts';
 import {
   ApplyChangeRequest,
   type Change,
   type ChangeOptions,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.js';
-import { CommandError } from '../../command-error.js';
-import type { ReportNodes } from '../../presentation/text/progress.js';
-import type { Call } from '../../rollout/follow.js';
-import { waitMsOf } from '../../rollout/start.js';
-import type { Terminal } from '../../terminal.js';
-import type { Proposal } from './proposal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.ts';
+import { CommandError } from '../../command-error.ts';
+import type { ReportNodes } from '../../presentation/text/progress.ts';
+import type { Call } from '../../rollout/follow.ts';
+import { waitMsOf } from '../../rollout/start.ts';
+import type { Terminal } from '../../terminal.ts';
+import type { Proposal } from './proposal.ts';
 import {
   type Approval,
   type ChangePlan,
@@ -25,7 +25,7 @@ import {
   maxListedNodes,
   type Signals,
   titleOf,
-} from './runner.js';
+} from './runner.ts';
 
 export class StoredRunner implements ChangeRunner {
   readonly #call: Call;

@@ -1,26 +1,26 @@
 // The `slipway backup` command.
 
 import type { Command } from 'commander';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import { addConnectionOptions } from '../../connection/options.js';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import { addConnectionOptions } from '../../connection/options.ts';
 import {
   collectKeyOption,
   mixedRecipientsWarning,
   type RecipientOptions,
   readRecipients,
-} from '../../site/backup/age-keys.js';
-import { offlineReadLines } from '../../site/backup/offline-read.js';
-import { withProgress } from '../../site/backup/progress.js';
-import type { Backup, BackupOptions } from '../../site/backup/write-backup.js';
-import { writeBackup } from '../../site/backup/write-backup.js';
-import { nameCas } from '../../site/ca/rotation.js';
-import { caKinds, sitePaths } from '../../site/file-table.js';
-import { findSite, siteOption } from '../../site/find.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../site/backup/age-keys.ts';
+import { offlineReadLines } from '../../site/backup/offline-read.ts';
+import { withProgress } from '../../site/backup/progress.ts';
+import type { Backup, BackupOptions } from '../../site/backup/write-backup.ts';
+import { writeBackup } from '../../site/backup/write-backup.ts';
+import { nameCas } from '../../site/ca/rotation.ts';
+import { caKinds, sitePaths } from '../../site/file-table.ts';
+import { findSite, siteOption } from '../../site/find.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends Omit<BackupOptions, 'recipients'>, RecipientOptions {
   readonly site?: string;

@@ -4,10 +4,10 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSy
 import { join } from 'node:path';
 import { Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
-import { siteToBackUp, storesOf } from '../../../test/support/backup-suite.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { listFiles } from '../../site/restore/move-files.js';
+import { siteToBackUp, storesOf } from '../../../test/support/backup-suite.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { listFiles } from '../../site/restore/move-files.ts';
 
 const hasAge = spawnSync('age', ['--version']).status === 0;
 

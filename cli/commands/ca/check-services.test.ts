@@ -2,9 +2,9 @@ import { expect, test } from 'vitest';
 import {
   ServiceAuthorities,
   ServiceReportState,
-} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import type { Step } from '../../site/ca/rotation.js';
-import { checkServices } from './check-services.js';
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import type { Step } from '../../site/ca/rotation.ts';
+import { checkServices } from './check-services.ts';
 
 const { REPORTED, OLDER_RELEASE, UNREACHABLE, DOWN } = ServiceReportState;
 const site = { oldCa: 'old', newCa: 'new', caStatement: 2, skipUnreachable: true };

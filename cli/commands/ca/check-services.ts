@@ -12,8 +12,8 @@
 import {
   type ServiceAuthorities,
   ServiceReportState,
-} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import type { Step } from '../../site/ca/rotation.js';
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import type { Step } from '../../site/ca/rotation.ts';
 
 export interface Expectation {
   /** The last step that was written to the site's directory. */

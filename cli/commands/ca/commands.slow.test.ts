@@ -4,13 +4,13 @@ import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { pinOf } from '../../../shared/trust/ca-pin.js';
-import { parseStatements } from '../../../shared/trust/ca-statement.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { newCa, statement } from '../../../test/support/ca-statements.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { caStatus } from './status.js';
+import { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { pinOf } from '../../../shared/trust/ca-pin.ts';
+import { parseStatements } from '../../../shared/trust/ca-statement.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { newCa, statement } from '../../../test/support/ca-statements.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { caStatus } from './status.ts';
 
 async function newSite() {
   const root = testFolder();

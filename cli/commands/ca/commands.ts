@@ -3,31 +3,31 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { SettingsError } from '../../../client/settings-error.js';
-import { loadCertificateSettings } from '../../../services/provisioner/config.js';
-import type { CertificateSettings } from '../../../services/provisioner/offline/authorities.js';
+import { SettingsError } from '../../../client/settings-error.ts';
+import { loadCertificateSettings } from '../../../services/provisioner/config.ts';
+import type { CertificateSettings } from '../../../services/provisioner/offline/authorities.ts';
 import {
   parseSshAuthority,
   sshPublicKeyOf,
   VaultSigner,
-} from '../../../services/provisioner/offline/authorities.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { CommandError } from '../../command-error.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { nameCas, readRotations } from '../../site/ca/rotation.js';
-import { sshKeysOf } from '../../site/ca/rotation-files.js';
-import { createAuthorities } from '../../site/certs/authorities.js';
-import { createSiteAuthority } from '../../site/certs/development.js';
-import { sitePaths } from '../../site/file-table.js';
-import { findSite, type SiteChoice, siteAt, siteOption } from '../../site/find.js';
-import { siteFile } from '../../site/layout.js';
-import type { Terminal } from '../../terminal.js';
-import { fetchCas } from './loaded.js';
-import { defineRotate } from './rotate.js';
-import { defineStatus } from './status.js';
-import { defineTrust } from './trust.js';
+} from '../../../services/provisioner/offline/authorities.ts';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { CommandError } from '../../command-error.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { nameCas, readRotations } from '../../site/ca/rotation.ts';
+import { sshKeysOf } from '../../site/ca/rotation-files.ts';
+import { createAuthorities } from '../../site/certs/authorities.ts';
+import { createSiteAuthority } from '../../site/certs/development.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { findSite, type SiteChoice, siteAt, siteOption } from '../../site/find.ts';
+import { siteFile } from '../../site/layout.ts';
+import type { Terminal } from '../../terminal.ts';
+import { fetchCas } from './loaded.ts';
+import { defineRotate } from './rotate.ts';
+import { defineStatus } from './status.ts';
+import { defineTrust } from './trust.ts';
 
 interface Options extends SiteChoice, ConnectionOptions {
   readonly ssh?: true;

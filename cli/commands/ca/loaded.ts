@@ -7,12 +7,12 @@ import {
   type GetAuthoritiesRequest,
   type GetAuthoritiesResponse,
   type ServiceAuthorities,
-} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommandError } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { CommandError } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /** @throws CommandError */
 export async function fetchCas(

@@ -3,21 +3,21 @@
 // A step waits until the services have loaded the site's files, and then until every node has the last CA statement
 // and certificates from the loaded CAs. Retired, refused and skipped nodes do not count.
 
-import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
-import type { GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.ts';
+import type { GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
 import {
   NodeCondition,
   type NodeRecord,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { type CaStatement, keysOf } from '../../../shared/trust/ca-statement.js';
-import { nameCas, type Step } from '../../site/ca/rotation.js';
-import type { StoredCa } from '../../site/ca/rotation-files.js';
-import type { CaKind } from '../../site/file-table.js';
-import type { ServiceCheck } from './check-services.js';
-import { caStatus, isRejected, statementReasons } from './status.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { type CaStatement, keysOf } from '../../../shared/trust/ca-statement.ts';
+import { nameCas, type Step } from '../../site/ca/rotation.ts';
+import type { StoredCa } from '../../site/ca/rotation-files.ts';
+import type { CaKind } from '../../site/file-table.ts';
+import type { ServiceCheck } from './check-services.ts';
+import { caStatus, isRejected, statementReasons } from './status.ts';
 
 export interface SiteState {
   /** The files of the CAs to rotate. */

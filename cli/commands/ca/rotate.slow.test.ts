@@ -1,13 +1,13 @@
 import { appendFileSync, copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
-import { Authority, GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keysOf } from '../../../shared/trust/ca-statement.js';
-import { newCa, statement } from '../../../test/support/ca-statements.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.ts';
+import { Authority, GetAuthoritiesResponse } from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keysOf } from '../../../shared/trust/ca-statement.ts';
+import { newCa, statement } from '../../../test/support/ca-statements.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 import {
   assertReplaceable,
   casOf,
@@ -15,11 +15,11 @@ import {
   currentCa,
   missingWrites,
   statementsOf,
-} from '../../site/ca/rotation-files.js';
-import { caKinds } from '../../site/file-table.js';
-import { siteFile } from '../../site/layout.js';
-import { nextStep, type SiteState } from './next-step.js';
-import { approvalsToCopy, checklist, filesToCopy } from './rotation-notes.js';
+} from '../../site/ca/rotation-files.ts';
+import { caKinds } from '../../site/file-table.ts';
+import { siteFile } from '../../site/layout.ts';
+import { nextStep, type SiteState } from './next-step.ts';
+import { approvalsToCopy, checklist, filesToCopy } from './rotation-notes.ts';
 
 const [a, b] = await Promise.all([newCa('a'), newCa('b')]);
 

@@ -3,23 +3,23 @@
 import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
 import { Argument, type Command } from 'commander';
-import { messageOf } from '../../../shared/errors.js';
-import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
-import { withFleet, withProvisioner } from '../../connection/connect.js';
-import { takeoverWaitMs } from '../../connection/current-records.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { allRecords } from '../../connection/records.js';
-import { fetchSiteLabel } from '../../connection/site-label.js';
-import { writeAtomically } from '../../files/write.js';
-import { filterOf } from '../../options/node-filter.js';
-import { viewOf } from '../../presentation/text/view.js';
-import { approvedCas, saveApproval } from '../../site/ca/approvals.js';
-import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '../../site/ca/rotation.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.ts';
+import { confirm } from '../../confirm.ts';
+import { withFleet, withProvisioner } from '../../connection/connect.ts';
+import { takeoverWaitMs } from '../../connection/current-records.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { allRecords } from '../../connection/records.ts';
+import { fetchSiteLabel } from '../../connection/site-label.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { filterOf } from '../../options/node-filter.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import { approvedCas, saveApproval } from '../../site/ca/approvals.ts';
+import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '../../site/ca/rotation.ts';
 import {
   assertReplaceable,
   cannotRotate,
@@ -29,16 +29,16 @@ import {
   missingWrites,
   sshKeysOf,
   statementsOf,
-} from '../../site/ca/rotation-files.js';
-import { assertReissuable, reissueSiteCredentials } from '../../site/certs/renew.js';
-import { type CaKind, caKinds } from '../../site/file-table.js';
-import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { limitToSite } from '../../site/own-connection.js';
-import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.js';
-import type { Terminal } from '../../terminal.js';
-import { checkServices, type ServiceCheck } from './check-services.js';
-import { approveCas, fetchCas, fetchServices } from './loaded.js';
-import { type LaggingNode, nextStep, type SiteState, serviceProblems, stepAfter } from './next-step.js';
+} from '../../site/ca/rotation-files.ts';
+import { assertReissuable, reissueSiteCredentials } from '../../site/certs/renew.ts';
+import { type CaKind, caKinds } from '../../site/file-table.ts';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.ts';
+import { limitToSite } from '../../site/own-connection.ts';
+import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.ts';
+import type { Terminal } from '../../terminal.ts';
+import { checkServices, type ServiceCheck } from './check-services.ts';
+import { approveCas, fetchCas, fetchServices } from './loaded.ts';
+import { type LaggingNode, nextStep, type SiteState, serviceProblems, stepAfter } from './next-step.ts';
 import {
   approvalsToCopy,
   checklist,
@@ -46,7 +46,7 @@ import {
   filesToCopy,
   nodeTable,
   skipWarnings,
-} from './rotation-notes.js';
+} from './rotation-notes.ts';
 
 interface Options extends ConnectionOptions, SiteChoice, AssumeOption {
   readonly skip?: string[];

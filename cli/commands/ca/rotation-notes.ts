@@ -1,21 +1,21 @@
 // Formats the operator's tasks for each step of a rotation: preparing clients, copying files and visiting nodes.
 
-import { ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { table } from '../../presentation/text/table.js';
-import { formatTime } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import { approvalFileOf, approvedCas } from '../../site/ca/approvals.js';
-import type { Rotation, Step } from '../../site/ca/rotation.js';
-import { casOf } from '../../site/ca/rotation-files.js';
-import type { Revocations } from '../../site/certs/revocation-lookup.js';
-import type { CaKind, Service } from '../../site/file-table.js';
-import { filesOfCa, sitePaths } from '../../site/file-table.js';
-import { secretsReminder } from '../../site/kubernetes/reminder.js';
-import { isOnKubernetes, siteFile } from '../../site/layout.js';
-import { holdersOf, openSite } from '../../site/operators.js';
-import { readSettings } from '../../site/settings.js';
-import type { LaggingNode } from './next-step.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { table } from '../../presentation/text/table.ts';
+import { formatTime } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { approvalFileOf, approvedCas } from '../../site/ca/approvals.ts';
+import type { Rotation, Step } from '../../site/ca/rotation.ts';
+import { casOf } from '../../site/ca/rotation-files.ts';
+import type { Revocations } from '../../site/certs/revocation-lookup.ts';
+import type { CaKind, Service } from '../../site/file-table.ts';
+import { filesOfCa, sitePaths } from '../../site/file-table.ts';
+import { secretsReminder } from '../../site/kubernetes/reminder.ts';
+import { isOnKubernetes, siteFile } from '../../site/layout.ts';
+import { holdersOf, openSite } from '../../site/operators.ts';
+import { readSettings } from '../../site/settings.ts';
+import type { LaggingNode } from './next-step.ts';
 
 /** The conditions that Slipway cannot check. A step that has any needs confirmation. */
 const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {

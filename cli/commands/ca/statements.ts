@@ -1,17 +1,17 @@
 // Finds and reads a site's CA statements file.
 
 import type { Command } from 'commander';
-import { messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { type CaStatement, maxStatementsBytes, parseStatements } from '../../../shared/trust/ca-statement.js';
-import { UsageError } from '../../command-error.js';
-import { readText } from '../../files/read.js';
-import { sitePaths } from '../../site/file-table.js';
-import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { siteFile } from '../../site/layout.js';
-import type { Terminal } from '../../terminal.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { type CaStatement, maxStatementsBytes, parseStatements } from '../../../shared/trust/ca-statement.ts';
+import { UsageError } from '../../command-error.ts';
+import { readText } from '../../files/read.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.ts';
+import { siteFile } from '../../site/layout.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export interface StatementsChoice extends SiteChoice {
   readonly statements?: string;

@@ -1,20 +1,20 @@
 // The `slipway ca status` command, which compares the CAs that nodes report with the statements file.
 
 import type { Command } from 'commander';
-import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { count } from '../../../shared/text.js';
-import { type CaStatement, keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
-import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
-import { withFleet } from '../../connection/connect.js';
-import { takeoverWaitMs } from '../../connection/current-records.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { allRecords } from '../../connection/records.js';
-import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { table } from '../../presentation/text/table.js';
-import { formatTime } from '../../presentation/text/time.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { count } from '../../../shared/text.ts';
+import { type CaStatement, keysOf, wouldAccept } from '../../../shared/trust/ca-statement.ts';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import { withFleet } from '../../connection/connect.ts';
+import { takeoverWaitMs } from '../../connection/current-records.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { allRecords } from '../../connection/records.ts';
+import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { table } from '../../presentation/text/table.ts';
+import { formatTime } from '../../presentation/text/time.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 import {
   addStatementsOptions,
   describeCa,
@@ -22,7 +22,7 @@ import {
   type StatementsChoice,
   statementsPath,
   subjectOf,
-} from './statements.js';
+} from './statements.ts';
 
 interface Options extends ConnectionOptions, FilterOptions, StatementsChoice {
   readonly json?: true;

@@ -4,10 +4,10 @@ import type { X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.js';
-import { messageOf } from '../../../shared/errors.js';
-import { buildCertificatePath, parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { buildCertificatePath, parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
 import {
   type CaStatement,
   formatStatements,
@@ -15,21 +15,21 @@ import {
   maxStatementNumber,
   parseStatements,
   signStatement,
-} from '../../../shared/trust/ca-statement.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { readText } from '../../files/read.js';
-import { writeAtomically } from '../../files/write.js';
-import { wholeNumberParser } from '../../options/parsers.js';
-import { pathsOf } from '../../site/certs/inspect.js';
-import { siteDirectories } from '../../site/file-table.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/trust/ca-statement.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { readText } from '../../files/read.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { wholeNumberParser } from '../../options/parsers.ts';
+import { pathsOf } from '../../site/certs/inspect.ts';
+import { siteDirectories } from '../../site/file-table.ts';
+import type { Terminal } from '../../terminal.ts';
 import {
   addStatementsOptions,
   describeCa,
   readStatements,
   type StatementsChoice,
   statementsPath,
-} from './statements.js';
+} from './statements.ts';
 
 interface Options extends StatementsChoice {
   readonly key: string;

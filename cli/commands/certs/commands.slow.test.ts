@@ -3,7 +3,7 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 const names = ['discovery', 'provisioner', 'operator', 'viewer'] as const;
 

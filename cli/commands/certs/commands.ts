@@ -3,21 +3,21 @@
 import { X509Certificate } from 'node:crypto';
 import { resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
-import { type PersonRole, personRoles } from '../../../shared/tls/roles.js';
-import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
-import { UsageError } from '../../command-error.js';
+import { type PersonRole, personRoles } from '../../../shared/tls/roles.ts';
+import { certificateSha256 } from '../../../shared/trust/report-envelope.ts';
+import { UsageError } from '../../command-error.ts';
 import {
   type DevelopmentCertificates,
   type DevelopmentFile,
   makeDevelopmentCertificates,
-} from '../../site/certs/development.js';
-import { dayMs, periodOf } from '../../site/certs/lifetimes.js';
-import { siteDirectories, siteFiles } from '../../site/file-table.js';
-import { collectHost } from '../../site/hosts.js';
-import { isSite } from '../../site/layout.js';
-import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.js';
-import type { Terminal } from '../../terminal.js';
-import { defineRenew } from './renew-command.js';
+} from '../../site/certs/development.ts';
+import { dayMs, periodOf } from '../../site/certs/lifetimes.ts';
+import { siteDirectories, siteFiles } from '../../site/file-table.ts';
+import { collectHost } from '../../site/hosts.ts';
+import { isSite } from '../../site/layout.ts';
+import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.ts';
+import type { Terminal } from '../../terminal.ts';
+import { defineRenew } from './renew-command.ts';
 
 const defaultDays = 365;
 /** Ten years: longer than any certificate needs, and well within the X.509 date range. */

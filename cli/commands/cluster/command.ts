@@ -1,15 +1,15 @@
 // The `slipway cluster` command.
 
 import type { Command } from 'commander';
-import { ClusterStatus } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { CommandError } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { printJson } from '../../presentation/json/print.js';
-import { memberTable } from '../../presentation/status/cluster.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { defineImport } from './import.js';
+import { ClusterStatus } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { CommandError } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { memberTable } from '../../presentation/status/cluster.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { defineImport } from './import.ts';
 
 export function defineCluster(command: Command, terminal: Terminal): void {
   const members = command

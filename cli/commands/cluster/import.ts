@@ -2,14 +2,14 @@
 
 import { resolve } from 'node:path';
 import type { Command } from 'commander';
-import { systemClock } from '../../../shared/async/clock.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { withProgress } from '../../site/backup/progress.js';
-import type { Terminal } from '../../terminal.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { withProgress } from '../../site/backup/progress.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface ImportOptions {
   readonly dataDir?: string;
@@ -46,7 +46,7 @@ export function defineImport(cluster: Command, terminal: Terminal): void {
 
 async function runImport(options: ImportOptions, terminal: Terminal): Promise<void> {
   if (options.dataDir === '') throw new UsageError('--data-dir is empty');
-  const { loadStorageConfig } = await import('../../../services/provisioner/config.js');
+  const { loadStorageConfig } = await import('../../../services/provisioner/config.ts');
   const {
     site,
     member,
@@ -57,7 +57,7 @@ async function runImport(options: ImportOptions, terminal: Terminal): Promise<vo
       "no database is configured: set cluster.url in the provisioner's file and pass --config, or set SLIPWAY_CLUSTER_URL",
     );
   }
-  const { importDataDir } = await import('../../../services/provisioner/offline/restore.js');
+  const { importDataDir } = await import('../../../services/provisioner/offline/restore.ts');
   const dataDir = resolve(options.dataDir ?? configured);
   const result = await withProgress(terminal, ({ err }, progress) => {
     const write = (line: string) => err(`warning: ${(JSON.parse(line) as { msg: string }).msg}\n`);

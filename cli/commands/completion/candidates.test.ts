@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 test.each([
   ['con', ['context', 'config']],

@@ -1,10 +1,10 @@
 // Computes shell completions from the command definitions.
 
 import type { Command, Option } from 'commander';
-import { Contexts, type Environment } from '../../../client/contexts.js';
-import { usage as demoUsage } from '../../demo/options.js';
-import { helpTopics } from '../../help/request.js';
-import type { ServiceName } from '../../terminal.js';
+import { Contexts, type Environment } from '../../../client/contexts.ts';
+import { usage as demoUsage } from '../../demo/options.ts';
+import { helpTopics } from '../../help/request.ts';
+import type { ServiceName } from '../../terminal.ts';
 
 type Candidate = readonly [word: string, description?: string];
 

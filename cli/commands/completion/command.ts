@@ -2,7 +2,7 @@
 // stay valid after an upgrade.
 
 import type { Command } from 'commander';
-import type { Terminal } from '../../terminal.js';
+import type { Terminal } from '../../terminal.ts';
 
 const scripts: Readonly<Record<string, string>> = {
   bash: `_slipway() {

@@ -2,19 +2,19 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readConfigFile } from '../../../shared/config/config-file.js';
-import { overlayEnvironment } from '../../../shared/config/environment.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { chooseFile } from '../../../shared/config/load.js';
-import { withVariableOrigins } from '../../../shared/config/origin.js';
-import { settingsOf } from '../../../shared/config/schema.js';
-import type { Problem } from '../../../shared/config-error.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { sitePaths } from '../../site/file-table.js';
-import { siteAt } from '../../site/find.js';
-import { enclosingSite, hostPathOf, isOnKubernetes, layoutOf, siteFile } from '../../site/layout.js';
-import { lackingSettings, type RecommendedSetting } from '../../site/recommended-settings.js';
+import { readConfigFile } from '../../../shared/config/config-file.ts';
+import { overlayEnvironment } from '../../../shared/config/environment.ts';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { chooseFile } from '../../../shared/config/load.ts';
+import { withVariableOrigins } from '../../../shared/config/origin.ts';
+import { settingsOf } from '../../../shared/config/schema.ts';
+import type { Problem } from '../../../shared/config-error.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { siteAt } from '../../site/find.ts';
+import { enclosingSite, hostPathOf, isOnKubernetes, layoutOf, siteFile } from '../../site/layout.ts';
+import { lackingSettings, type RecommendedSetting } from '../../site/recommended-settings.ts';
 
 /** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
@@ -55,7 +55,7 @@ export async function checkConfiguration(
   if (service !== 'agent' && isOfSite) {
     if (layoutOf(site) === 'compose' || isOnKubernetes(site))
       source = { ...source, hostPathOf: (each) => hostPathOf(site, each) };
-    const { findUnreadable } = await import('../../site/access/check.js');
+    const { findUnreadable } = await import('../../site/access/check.ts');
     for (const { setting, message, preventsStart } of await findUnreadable(site, service)) {
       if (preventsStart) problems.push({ path: setting, message });
       else warnings.push(message);
@@ -83,14 +83,14 @@ export async function checkConfiguration(
 
 /** A variable counts as an explicit setting, as it does for the service. */
 async function findLacking(path: string, env: NodeJS.ProcessEnv): Promise<RecommendedSetting[]> {
-  const { provisionerSchema } = await import('../../../services/provisioner/config.js');
+  const { provisionerSchema } = await import('../../../services/provisioner/config.ts');
   const file = readConfigFile({ path, namedBy: undefined });
   const { settings } = overlayEnvironment(file.settings, settingsOf(provisionerSchema), env, 'provisioner');
   return lackingSettings(settings);
 }
 
 async function reportsProblems(source: ConfigSource): Promise<boolean> {
-  return (await import('../../../services/provisioner/offline/notification.js')).reportsProblems(source);
+  return (await import('../../../services/provisioner/offline/notification.ts')).reportsProblems(source);
 }
 
 function fileOfSiteHere(service: CheckedService): string | undefined {
@@ -108,10 +108,10 @@ async function checkService(
 ): Promise<void> {
   switch (service) {
     case 'discovery':
-      return (await import('../../../services/discovery/offline/check.js')).checkDiscovery(source, warn);
+      return (await import('../../../services/discovery/offline/check.ts')).checkDiscovery(source, warn);
     case 'provisioner':
-      return (await import('../../../services/provisioner/offline/check.js')).checkProvisioner(source, warn);
+      return (await import('../../../services/provisioner/offline/check.ts')).checkProvisioner(source, warn);
     case 'agent':
-      return (await import('../../../services/agent/offline/check.js')).checkAgent(source, warn);
+      return (await import('../../../services/agent/offline/check.ts')).checkAgent(source, warn);
   }
 }

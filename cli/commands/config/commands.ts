@@ -1,13 +1,13 @@
 // The `slipway config check` command.
 
 import { Argument, type Command } from 'commander';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { exitCodes, SilentExitError } from '../../command-error.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { colourise } from '../../presentation/text/style.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { type CheckedService, type CheckResult, checkConfiguration, checkedServices } from './check.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { exitCodes, SilentExitError } from '../../command-error.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { colourise } from '../../presentation/text/style.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type CheckedService, type CheckResult, checkConfiguration, checkedServices } from './check.ts';
 
 const notificationAdvice = [
   "Nobody is notified of the site's problems (see docs/guides/operate.md#problems in the Slipway package).",
@@ -44,7 +44,7 @@ async function check(
 ): Promise<void> {
   const checked = await checkConfiguration(service, file, terminal.env);
   // Loaded late, because it imports the schemas of all services.
-  const { findGitWarnings } = await import('./git-warning.js');
+  const { findGitWarnings } = await import('./git-warning.ts');
   for (const warning of await findGitWarnings(service, checked, terminal.env))
     terminal.err(`warning: ${printable(warning)}\n`);
   if (json) {

@@ -2,9 +2,9 @@ import { chmodSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { loadAgentConfig } from '../../../services/agent/config.js';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { loadAgentConfig } from '../../../services/agent/config.ts';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 /** Returns the settings that a warning names as exposed. */
 function exposed(settings: object, mode: number, env: NodeJS.ProcessEnv = {}): string[] {

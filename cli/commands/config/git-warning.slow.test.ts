@@ -2,8 +2,8 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, existsSync, mkdirSync, renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { editSettings } from '../../../test/support/secret-site.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { editSettings } from '../../../test/support/secret-site.ts';
 
 vi.setConfig({ testTimeout: 60_000 });
 

@@ -2,17 +2,17 @@
 
 import { realpathSync, statSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
-import { readConfigFile } from '../../../shared/config/config-file.js';
-import { overlayEnvironment } from '../../../shared/config/environment.js';
-import { secretsIn } from '../../../shared/config/exposed-secrets.js';
-import { settingsOf } from '../../../shared/config/schema.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { isInRepository } from '../../site/git/checked-checkout.js';
-import { Git, GitError } from '../../site/git/run.js';
-import { findProfileFiles } from '../../site/profile-files.js';
-import { listSettingPaths, settingsSchemas } from '../../site/settings.js';
-import type { CheckedService, CheckResult } from './check.js';
+import { readConfigFile } from '../../../shared/config/config-file.ts';
+import { overlayEnvironment } from '../../../shared/config/environment.ts';
+import { secretsIn } from '../../../shared/config/exposed-secrets.ts';
+import { settingsOf } from '../../../shared/config/schema.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { isInRepository } from '../../site/git/checked-checkout.ts';
+import { Git, GitError } from '../../site/git/run.ts';
+import { findProfileFiles } from '../../site/profile-files.ts';
+import { listSettingPaths, settingsSchemas } from '../../site/settings.ts';
+import type { CheckedService, CheckResult } from './check.ts';
 
 type CheckedFile = Pick<CheckResult, 'path' | 'hostPathOf'>;
 

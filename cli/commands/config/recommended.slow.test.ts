@@ -1,7 +1,7 @@
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 test('config check lists the recommended settings that a site lacks, except guards that are turned off', async () => {
   const site = testFolder();

@@ -3,9 +3,9 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 const required = {
   discovery: {},

@@ -1,8 +1,8 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { resolveTarget } from '../../connection/options.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { resolveTarget } from '../../connection/options.ts';
 
 function home(variables: Record<string, string> = {}) {
   const HOME = testFolder();

@@ -3,22 +3,22 @@
 import { accessSync, constants, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { type Context, Contexts } from '../../../client/contexts.js';
+import { type Context, Contexts } from '../../../client/contexts.ts';
 import {
   addressVariable,
   defaultAddress,
   type GivenSettings,
   parseAddresses,
-} from '../../../client/settings.js';
-import { SettingsError } from '../../../client/settings-error.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { UsageError } from '../../command-error.js';
-import { removeContext, saveContext, useContext } from '../../connection/context-store.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { table } from '../../presentation/text/table.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../client/settings.ts';
+import { SettingsError } from '../../../client/settings-error.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { UsageError } from '../../command-error.ts';
+import { removeContext, saveContext, useContext } from '../../connection/context-store.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { table } from '../../presentation/text/table.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const help = `
 A context holds the addresses of a site and the paths of your certificate files. Contexts are saved in
@@ -52,7 +52,7 @@ export function defineContext(command: Command, terminal: Terminal): void {
     .option('--force', 'replace a context that has another address or holder')
     .action(async (file: string, options: { name?: string; force?: true }) => {
       // The certificate code would slow down the other commands.
-      const { importAccessFile } = await import('../../connection/access-file.js');
+      const { importAccessFile } = await import('../../connection/access-file.ts');
       const { name, isCurrent } = await importAccessFile(file, options, terminal);
       reportSaved(name, isCurrent, terminal);
     });

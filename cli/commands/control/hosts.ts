@@ -6,40 +6,40 @@ import {
   type ListNodeRecordsRequest,
   RestartNodeResponse,
   ShutdownNodeResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   ProvisionHostResponse,
   ReleaseHostResponse,
   ReprovisionHostResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.js';
-import { UsageError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
-import { type Connection, withFleet, withProvisioner } from '../../connection/connect.js';
-import { extraTimeoutMs } from '../../connection/extra.js';
-import { isFrozen } from '../../connection/names.js';
-import { warnAboutObstacle } from '../../connection/obstacle.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { fetchSiteLabel } from '../../connection/site-label.js';
-import { parseSecretName } from '../../options/parsers.js';
-import type { OperationName } from '../../presentation/describe/rollouts.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.ts';
+import { UsageError } from '../../command-error.ts';
+import { confirm } from '../../confirm.ts';
+import { type Connection, withFleet, withProvisioner } from '../../connection/connect.ts';
+import { extraTimeoutMs } from '../../connection/extra.ts';
+import { isFrozen } from '../../connection/names.ts';
+import { warnAboutObstacle } from '../../connection/obstacle.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { fetchSiteLabel } from '../../connection/site-label.ts';
+import { parseSecretName } from '../../options/parsers.ts';
+import type { OperationName } from '../../presentation/describe/rollouts.ts';
 import {
   provisionLine,
   releaseLine,
   reprovisionLine,
   reprovisionNote,
   stopLine,
-} from '../../presentation/hosts/control.js';
-import { printJson } from '../../presentation/json/print.js';
-import { forceWarning } from '../../rollout/service-findings.js';
+} from '../../presentation/hosts/control.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { forceWarning } from '../../rollout/service-findings.ts';
 import {
   addRolloutOptions,
   addUpdateOptions,
   hasRolloutFlags,
   type RolloutFlags,
   runRollout,
-} from '../../rollout/start.js';
-import { type Terminal, warnOnce } from '../../terminal.js';
+} from '../../rollout/start.ts';
+import { type Terminal, warnOnce } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;

@@ -2,10 +2,10 @@ import { expect, test } from 'vitest';
 import {
   type ListNodeRecordsRequest,
   ListNodeRecordsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type PauseRequest, PauseResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { type PauseRequest, PauseResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
 
 type Lookup = (request: ListNodeRecordsRequest) => Promise<ListNodeRecordsResponse>;
 

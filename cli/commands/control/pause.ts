@@ -4,20 +4,20 @@ import type { Command } from 'commander';
 import {
   FleetServiceService,
   type ListNodeRecordsRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   PauseResponse,
   type PauseStatus,
   ResumeResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { isNodeName } from '../../connection/names.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { printJson } from '../../presentation/json/print.js';
-import { pauseLine } from '../../presentation/status/lines.js';
-import { plainText } from '../../presentation/text/style.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { isNodeName } from '../../connection/names.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { pauseLine } from '../../presentation/status/lines.ts';
+import { plainText } from '../../presentation/text/style.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;

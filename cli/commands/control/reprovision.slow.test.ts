@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { ListNodeRecordsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { ListNodeRecordsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   GetStatusResponse,
   ReprovisionHostResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
 
 test.each([
   { finding: 'FROZEN', answer: 'n', code: 1, isSent: false, isWarned: true },

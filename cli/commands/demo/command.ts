@@ -1,9 +1,9 @@
 // The `slipway demo` command.
 
 import type { Command } from 'commander';
-import { exitCodes, SilentExitError } from '../../command-error.js';
-import { runDemo } from '../../demo/run.js';
-import type { Terminal } from '../../terminal.js';
+import { exitCodes, SilentExitError } from '../../command-error.ts';
+import { runDemo } from '../../demo/run.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /** Passes all arguments to the demo, which parses them and prints its own help. */
 export function defineDemo(demo: Command, _terminal: Terminal, args: readonly string[]): void {

@@ -1,22 +1,22 @@
 // The `slipway events` command, which lists or follows events as text or JSON.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { Start } from '../../../client/watch.js';
+import type { Start } from '../../../client/watch.ts';
 import {
   EventFilter,
   EventType,
   type LogPosition,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { auditTypes, isOperatorAction } from '../../connection/audit.js';
-import { withEvents } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { enumListParser } from '../../options/enum-option.js';
-import { parsePosition } from '../../options/log-position.js';
-import type { Terminal } from '../../terminal.js';
-import { follow } from './follow.js';
-import { printAll, printNewest, startAt } from './read.js';
-import { parseSince } from './since.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { auditTypes, isOperatorAction } from '../../connection/audit.ts';
+import { withEvents } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { enumListParser } from '../../options/enum-option.ts';
+import { parsePosition } from '../../options/log-position.ts';
+import type { Terminal } from '../../terminal.ts';
+import { follow } from './follow.ts';
+import { printAll, printNewest, startAt } from './read.ts';
+import { parseSince } from './since.ts';
 
 interface Options extends ConnectionOptions {
   readonly follow?: true;

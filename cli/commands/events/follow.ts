@@ -1,19 +1,19 @@
 // Implements `slipway events --follow`: prints events until interrupted.
 
-import type { Start } from '../../../client/watch.js';
+import type { Start } from '../../../client/watch.ts';
 import {
   Event,
   type EventFilter,
   Gap,
   type ProvisioningEventServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { printableJson } from '../../../shared/telemetry/printable.js';
-import type { Connection } from '../../connection/connect.js';
-import { type EventPredicate, printWatch } from '../../connection/watch.js';
-import { formatPosition } from '../../options/log-position.js';
-import { eventLine, gapLine } from '../../presentation/events/line.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { printableJson } from '../../../shared/telemetry/printable.ts';
+import type { Connection } from '../../connection/connect.ts';
+import { type EventPredicate, printWatch } from '../../connection/watch.ts';
+import { formatPosition } from '../../options/log-position.ts';
+import { eventLine, gapLine } from '../../presentation/events/line.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export interface FollowOptions {
   readonly start: Start;
@@ -49,7 +49,7 @@ export interface EventFormatter {
 /** In JSON, an event has its own fields plus `logId`, and a gap has the single field `gap`. */
 async function eventFormatter(json: boolean): Promise<EventFormatter> {
   if (!json) return { event: (_, event, view) => eventLine(event, view), gap: gapLine };
-  const { toDocument } = await import('../../presentation/json/document.js');
+  const { toDocument } = await import('../../presentation/json/document.ts');
   return {
     event: (logId, event) => {
       const document = toDocument('slipway.provisioner.v1.Event', Event, event);

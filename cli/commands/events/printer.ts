@@ -4,11 +4,11 @@ import {
   type Event,
   type Gap,
   ListEventsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { eventLine, gapLine } from '../../presentation/events/line.js';
-import { openList } from '../../presentation/json/list.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { eventLine, gapLine } from '../../presentation/events/line.ts';
+import { openList } from '../../presentation/json/list.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /** Receives events and gaps in log order. */
 export interface EventPrinter {

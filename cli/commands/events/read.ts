@@ -1,17 +1,17 @@
 // Implements `slipway events` without `--follow`: prints stored events, oldest first, in bounded memory.
 
-import { pageSize } from '../../../client/pages.js';
-import { inOrder, type Start } from '../../../client/watch.js';
+import { pageSize } from '../../../client/pages.ts';
+import { inOrder, type Start } from '../../../client/watch.ts';
 import {
   EventFilter,
   ListEventsResponse,
   type LogPosition,
   type ProvisioningEventServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { Connection } from '../../connection/connect.js';
-import { type EventPredicate, printWatch } from '../../connection/watch.js';
-import type { Terminal } from '../../terminal.js';
-import { openEventPrinter } from './printer.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { Connection } from '../../connection/connect.ts';
+import { type EventPredicate, printWatch } from '../../connection/watch.ts';
+import type { Terminal } from '../../terminal.ts';
+import { openEventPrinter } from './printer.ts';
 
 type Events = Connection<ProvisioningEventServiceService>;
 

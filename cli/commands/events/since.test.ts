@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseSince } from './since.js';
+import { parseSince } from './since.ts';
 
 const terminal = { now: () => new Date('2030-07-02T12:00:00Z'), timeZone: 'Europe/Berlin' };
 

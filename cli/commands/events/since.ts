@@ -1,9 +1,9 @@
 // Parses the value of `slipway events --since`.
 
 import { InvalidArgumentError } from 'commander';
-import { DurationError, durationMs } from '../../../shared/config/durations.js';
-import { type Calendar, calendarOf } from '../../presentation/text/calendar.js';
-import type { Terminal } from '../../terminal.js';
+import { DurationError, durationMs } from '../../../shared/config/durations.ts';
+import { type Calendar, calendarOf } from '../../presentation/text/calendar.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const timePattern =
   /^(?:(?<day>\d{4}-\d\d-\d\d)(?:[T ]|$))?(?:(?<minute>\d\d?:\d\d)(?<second>:\d\d(?:\.\d+)?)? ?(?<zone>Z|[+-]\d\d:?\d\d)?)?$/i;

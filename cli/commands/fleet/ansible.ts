@@ -1,9 +1,9 @@
 // Formats nodes as an Ansible inventory in YAML, with a group for each profile.
 
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { CommandError } from '../../command-error.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import { type ExportedNode, excerpt, groupBy, ipAddressOf, sanitize, type Warn } from './export.js';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { CommandError } from '../../command-error.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import { type ExportedNode, excerpt, groupBy, ipAddressOf, sanitize, type Warn } from './export.ts';
 
 /** A host with such a name would receive the plays for a group, or the tasks for the control machine. */
 const reservedHost = /^(?:all|ungrouped|profile_\w*|localhost|127\.0\.0\.1)$/;

@@ -2,19 +2,19 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { isServiceUnverified } from '../../../client/certificate-failure.js';
+import { isServiceUnverified } from '../../../client/certificate-failure.ts';
 import {
   type GetFleetHealthResponse,
   GetFleetTotalsResponse,
   NodeOrder,
   NodeRecord,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { printable, printableJson } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { withFleet } from '../../connection/connect.js';
-import { takeoverWaitMs } from '../../connection/current-records.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { printable, printableJson } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { withFleet } from '../../connection/connect.ts';
+import { takeoverWaitMs } from '../../connection/current-records.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
 import {
   allRecords,
   type FleetConnection,
@@ -22,19 +22,19 @@ import {
   fleetTotals,
   recordPages,
   type Sorting,
-} from '../../connection/records.js';
-import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.js';
-import { wholeNumberParser } from '../../options/parsers.js';
-import { assessmentNotes } from '../../presentation/describe/assessment.js';
-import { csvHeader, csvRows } from '../../presentation/fleet/csv.js';
-import { briefColumns, healthLine, RecordTable, totalsLines } from '../../presentation/fleet/lines.js';
-import { jsonText } from '../../presentation/json/print.js';
-import { formatClock } from '../../presentation/text/time.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { ansibleInventory } from './ansible.js';
-import { type ExportOptions, exportedNodes } from './export.js';
-import { defaultPort, prometheusTargets } from './prometheus.js';
+} from '../../connection/records.ts';
+import { addFilterOptions, type FilterOptions, filterOf, hasFilter } from '../../options/node-filter.ts';
+import { wholeNumberParser } from '../../options/parsers.ts';
+import { assessmentNotes } from '../../presentation/describe/assessment.ts';
+import { csvHeader, csvRows } from '../../presentation/fleet/csv.ts';
+import { briefColumns, healthLine, RecordTable, totalsLines } from '../../presentation/fleet/lines.ts';
+import { jsonText } from '../../presentation/json/print.ts';
+import { formatClock } from '../../presentation/text/time.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { ansibleInventory } from './ansible.ts';
+import { type ExportOptions, exportedNodes } from './export.ts';
+import { defaultPort, prometheusTargets } from './prometheus.ts';
 
 /** The orders, by the titles of the table's columns. */
 const orders = {
@@ -292,7 +292,7 @@ async function changeLineOf(
 }
 
 async function jsonConverters() {
-  const { toDocument } = await import('../../presentation/json/document.js');
+  const { toDocument } = await import('../../presentation/json/document.ts');
   return {
     totals: (totals: GetFleetTotalsResponse) =>
       toDocument('slipway.provisioner.v1.GetFleetTotalsResponse', GetFleetTotalsResponse, totals),

@@ -1,7 +1,7 @@
 // Selects the nodes that other tools should reach, and decides how to address each.
 
 import { isIP } from 'node:net';
-import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 
 export interface ExportedNode {
   readonly record: NodeRecord;

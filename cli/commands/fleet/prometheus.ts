@@ -1,8 +1,8 @@
 // Formats nodes for the file-based service discovery of Prometheus, in the order of their profiles.
 
-import { formatHostPort } from '../../../shared/net/addresses.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { type ExportedNode, excerpt, groupBy, sanitize, type Warn } from './export.js';
+import { formatHostPort } from '../../../shared/net/addresses.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { type ExportedNode, excerpt, groupBy, sanitize, type Warn } from './export.ts';
 
 /** The port of Prometheus's node exporter. */
 export const defaultPort = 9_100;

@@ -1,8 +1,8 @@
 // The `slipway help` command. It prints only the connection flags, because help/request.ts rewrites its other forms.
 
 import type { Command, Help } from 'commander';
-import { connectionOptions } from '../../connection/options.js';
-import type { Terminal } from '../../terminal.js';
+import { connectionOptions } from '../../connection/options.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const topics = `
 "slipway help connection" shows the flags that connect a command to a site.`;

@@ -1,19 +1,19 @@
 // The `slipway helper test` command: a dry run of the helper that does not contact the node.
 
 import type { Command } from 'commander';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type TestHelperRequest,
   TestHelperResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { exitCodes, SilentExitError, UsageError } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { readText } from '../../files/read.js';
-import { printJson } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { helperLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { exitCodes, SilentExitError, UsageError } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { readText } from '../../files/read.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { helperLines } from './lines.ts';
 
 interface Options extends ConnectionOptions {
   readonly input?: string;

@@ -4,17 +4,17 @@ import type {
   HelperFile,
   HelperReply,
   TestHelperResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { tryParseJson } from '../../../shared/json.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { styledOutcome } from '../../presentation/describe/outcomes.js';
-import { describeReason } from '../../presentation/describe/reasons.js';
-import { type Field, formatFields } from '../../presentation/text/fields.js';
-import { summariseLines } from '../../presentation/text/multiline.js';
-import { colourise, plainText, withText } from '../../presentation/text/style.js';
-import { formatTime, formatWireDuration } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { tryParseJson } from '../../../shared/json.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { styledOutcome } from '../../presentation/describe/outcomes.ts';
+import { describeReason } from '../../presentation/describe/reasons.ts';
+import { type Field, formatFields } from '../../presentation/text/fields.ts';
+import { summariseLines } from '../../presentation/text/multiline.ts';
+import { colourise, plainText, withText } from '../../presentation/text/style.ts';
+import { formatTime, formatWireDuration } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
 
 /** In Unix seconds. */
 const startOfYear10000 = Date.UTC(10_000, 0) / 1_000;

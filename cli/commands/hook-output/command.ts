@@ -1,12 +1,12 @@
 // The `slipway hook-output` command.
 
 import type { Command } from 'commander';
-import { GetHookOutputResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { withFleet } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { printJson } from '../../presentation/json/print.js';
-import type { Terminal } from '../../terminal.js';
+import { GetHookOutputResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { withFleet } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly json?: true;

@@ -1,17 +1,17 @@
 // The `slipway hosts` command.
 
 import type { Command } from 'commander';
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { ListHostsResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { enumListParser } from '../../options/enum-option.js';
-import { hostLines, hostRow } from '../../presentation/hosts/rows.js';
-import { openList, printPages } from '../../presentation/json/list.js';
-import type { StyledText } from '../../presentation/text/style.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { ListHostsResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { enumListParser } from '../../options/enum-option.ts';
+import { hostLines, hostRow } from '../../presentation/hosts/rows.ts';
+import { openList, printPages } from '../../presentation/json/list.ts';
+import type { StyledText } from '../../presentation/text/style.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly state?: HostState[];

@@ -1,32 +1,32 @@
 // The `slipway host` and `slipway why` commands, two views of the GetHost response.
 
 import type { Command } from 'commander';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   GetDeliveryResponse,
   InspectionServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
 import {
   GetHostResponse,
   type ProvisionerServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import { listChanges } from '../../connection/changes.js';
-import { type Connection, withProvisioner } from '../../connection/connect.js';
-import { extra, extraTimeoutMs } from '../../connection/extra.js';
-import { suggestName } from '../../connection/names.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { planApiOf } from '../../connection/plan.js';
-import type { History } from '../../presentation/describe/attention.js';
-import { deliveryLines } from '../../presentation/hosts/delivery.js';
-import { hostDetails } from '../../presentation/hosts/details.js';
-import { whyLines } from '../../presentation/hosts/why.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { listed } from '../../presentation/status/extras.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import { listChanges } from '../../connection/changes.ts';
+import { type Connection, withProvisioner } from '../../connection/connect.ts';
+import { extra, extraTimeoutMs } from '../../connection/extra.ts';
+import { suggestName } from '../../connection/names.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { planApiOf } from '../../connection/plan.ts';
+import type { History } from '../../presentation/describe/attention.ts';
+import { deliveryLines } from '../../presentation/hosts/delivery.ts';
+import { hostDetails } from '../../presentation/hosts/details.ts';
+import { whyLines } from '../../presentation/hosts/why.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly verbose?: true;
@@ -98,7 +98,7 @@ async function getHost(
 }
 
 async function documentOf(host: GetHostResponse, delivery: GetDeliveryResponse | undefined): Promise<string> {
-  const { toDocument } = await import('../../presentation/json/document.js');
+  const { toDocument } = await import('../../presentation/json/document.ts');
   return jsonDocument({
     ...toDocument('slipway.provisioner.v1.GetHostResponse', GetHostResponse, host),
     ...(delivery && toDocument('slipway.provisioner.v1.GetDeliveryResponse', GetDeliveryResponse, delivery)),

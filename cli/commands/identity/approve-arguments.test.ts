@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
 
 const hash = 'bbXpuKG6zhzdmnxq256TlqzFBzRl2f6OOg722cYNbU8';
 const key = `SHA256:${hash}`;

@@ -3,21 +3,21 @@
 import {
   type ApproveIdentityRequest,
   ApproveIdentityResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
-import { withIdentities } from '../../connection/connect.js';
-import { fetchSiteLabel } from '../../connection/site-label.js';
-import { pendingLines } from '../../presentation/fleet/identities.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { changeEach } from './each.js';
-import { type IdentityConnection, type IdentityOptions, listPending } from './list.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { confirm } from '../../confirm.ts';
+import { withIdentities } from '../../connection/connect.ts';
+import { fetchSiteLabel } from '../../connection/site-label.ts';
+import { pendingLines } from '../../presentation/fleet/identities.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { changeEach } from './each.ts';
+import { type IdentityConnection, type IdentityOptions, listPending } from './list.ts';
 
 type Options = IdentityOptions & { readonly all?: true };
 

@@ -5,21 +5,21 @@ import {
   BindingState,
   ForgetIdentityResponse,
   RetireIdentityResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
-import { withIdentities } from '../../connection/connect.js';
-import { commandsFor } from '../../connection/options.js';
-import { fetchSiteLabel } from '../../connection/site-label.js';
-import { bindingLines } from '../../presentation/fleet/identities.js';
-import { formatClock } from '../../presentation/text/time.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { changeEach } from './each.js';
-import { type IdentityConnection, type IdentityOptions, selectBindings } from './list.js';
-import { remainsLines } from './remains.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { confirm } from '../../confirm.ts';
+import { withIdentities } from '../../connection/connect.ts';
+import { commandsFor } from '../../connection/options.ts';
+import { fetchSiteLabel } from '../../connection/site-label.ts';
+import { bindingLines } from '../../presentation/fleet/identities.ts';
+import { formatClock } from '../../presentation/text/time.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { changeEach } from './each.ts';
+import { type IdentityConnection, type IdentityOptions, selectBindings } from './list.ts';
+import { remainsLines } from './remains.ts';
 
 export async function retire(
   names: readonly string[],

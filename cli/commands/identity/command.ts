@@ -1,13 +1,13 @@
 // Defines the `slipway identity` commands.
 
 import { type Command, Option } from 'commander';
-import { addConnectionOptions } from '../../connection/options.js';
-import { parseTimeout } from '../../options/parsers.js';
-import type { Terminal } from '../../terminal.js';
-import { approve } from './approve.js';
-import { allowRebind, forget, retire } from './change.js';
-import { list, pending } from './list.js';
-import { open } from './open.js';
+import { addConnectionOptions } from '../../connection/options.ts';
+import { parseTimeout } from '../../options/parsers.ts';
+import type { Terminal } from '../../terminal.ts';
+import { approve } from './approve.ts';
+import { allowRebind, forget, retire } from './change.ts';
+import { list, pending } from './list.ts';
+import { open } from './open.ts';
 
 const approveHelp = `
 Compare each fingerprint with the one that "slipway agent status" shows on the machine: any machine can appear as

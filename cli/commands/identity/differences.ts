@@ -1,17 +1,17 @@
 // Finds the nodes that differ, or may differ, from a restored store.
 
-import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { extra } from '../../connection/extra.js';
-import { fetchPlan, planApiOf } from '../../connection/plan.js';
-import { fleetHealth } from '../../connection/records.js';
-import { listed } from '../../presentation/status/extras.js';
-import type { Terminal } from '../../terminal.js';
-import { type IdentityConnection, listPending } from './list.js';
+import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { isOfEnrolledNode } from '../../../shared/model/empty-store.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { extra } from '../../connection/extra.ts';
+import { fetchPlan, planApiOf } from '../../connection/plan.ts';
+import { fleetHealth } from '../../connection/records.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type IdentityConnection, listPending } from './list.ts';
 
 export interface SomeNodes {
   readonly count: number;

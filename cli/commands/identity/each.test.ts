@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommandError } from '../../command-error.js';
-import { changeEach } from './each.js';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { CommandError } from '../../command-error.ts';
+import { changeEach } from './each.ts';
 
 test.each([
   [status.NOT_FOUND, 'cannot retire n1', 'slipway: cannot retire n1\n'],

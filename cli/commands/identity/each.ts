@@ -1,14 +1,14 @@
 // Applies one change to several names, and reports each result.
 
 import { status } from '@grpc/grpc-js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
-import { type MessageCodec, toDocument } from '../../presentation/json/document.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import type { Terminal } from '../../terminal.js';
-import type { IdentityOptions } from './list.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import { type MessageCodec, toDocument } from '../../presentation/json/document.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import type { Terminal } from '../../terminal.ts';
+import type { IdentityOptions } from './list.ts';
 
 export interface Change<Request, Response> {
   /** The response's message name, without its package. */

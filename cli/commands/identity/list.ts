@@ -1,28 +1,28 @@
 // The commands `slipway identity list` and `slipway identity pending`.
 
 import { existsSync } from 'node:fs';
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import { ListNodeRecordsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
+import { ListNodeRecordsResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   type Binding,
   type IdentityServiceService,
   ListIdentitiesResponse,
   ListPendingMachinesResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { UsageError } from '../../command-error.js';
-import { type Connection, withFleet, withIdentities } from '../../connection/connect.js';
-import { takeoverWaitMs } from '../../connection/current-records.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import { allRecords } from '../../connection/records.js';
-import { filterOf } from '../../options/node-filter.js';
-import { readTokenFingerprint } from '../../options/token.js';
-import { bindingLines, pendingLines } from '../../presentation/fleet/identities.js';
-import { RecordTable } from '../../presentation/fleet/lines.js';
-import { printJson } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { UsageError } from '../../command-error.ts';
+import { type Connection, withFleet, withIdentities } from '../../connection/connect.ts';
+import { takeoverWaitMs } from '../../connection/current-records.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import { allRecords } from '../../connection/records.ts';
+import { filterOf } from '../../options/node-filter.ts';
+import { readTokenFingerprint } from '../../options/token.ts';
+import { bindingLines, pendingLines } from '../../presentation/fleet/identities.ts';
+import { RecordTable } from '../../presentation/fleet/lines.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export type IdentityConnection = Connection<IdentityServiceService>;
 

@@ -1,25 +1,25 @@
 // The command `slipway identity open`.
 
-import { OpenEnrolmentResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { OpenEnrolmentResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import {
   type GetStatusResponse,
   ProvisionerServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { isOfEnrolledNode } from '../../../shared/model/empty-store.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { confirm } from '../../confirm.js';
-import { comparesNodes } from '../../connection/compat/older-provisioner.js';
-import { withIdentities } from '../../connection/connect.js';
-import { commandsFor } from '../../connection/options.js';
-import { labelSite } from '../../connection/site-label.js';
-import { waitForProvisioner } from '../../connection/wait.js';
-import { printJson } from '../../presentation/json/print.js';
-import { textOutput } from '../../rollout/follow.js';
-import type { Terminal } from '../../terminal.js';
-import { findDifferences } from './differences.js';
-import { type IdentityConnection, type IdentityOptions, listPending } from './list.js';
-import { restoreReport } from './restore-report.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { isOfEnrolledNode } from '../../../shared/model/empty-store.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { confirm } from '../../confirm.ts';
+import { comparesNodes } from '../../connection/compat/older-provisioner.ts';
+import { withIdentities } from '../../connection/connect.ts';
+import { commandsFor } from '../../connection/options.ts';
+import { labelSite } from '../../connection/site-label.ts';
+import { waitForProvisioner } from '../../connection/wait.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { textOutput } from '../../rollout/follow.ts';
+import type { Terminal } from '../../terminal.ts';
+import { findDifferences } from './differences.ts';
+import { type IdentityConnection, type IdentityOptions, listPending } from './list.ts';
+import { restoreReport } from './restore-report.ts';
 
 interface OpenOptions extends IdentityOptions {
   readonly keepRevision?: true;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { commandsFor } from '../../connection/options.js';
-import { remainsLines } from './remains.js';
+import { commandsFor } from '../../connection/options.ts';
+import { remainsLines } from './remains.ts';
 
 const commandOf = commandsFor({ context: 'eu', timeout: 1 });
 const expiresAt = new Date('2030-01-07T00:00:00Z');

@@ -1,9 +1,9 @@
 // Describes what remains of a retired or forgotten node, with the next step for each part.
 
-import type { NodeRemains, RemainingToken } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
-import { count } from '../../../shared/text.js';
-import type { CommandOf } from '../../connection/options.js';
+import type { NodeRemains, RemainingToken } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { describeCredential, isCredentialId } from '../../../shared/model/installation.ts';
+import { count } from '../../../shared/text.ts';
+import type { CommandOf } from '../../connection/options.ts';
 
 /**
  * Returns indented lines that are not escaped for a terminal.

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { commandsFor } from '../../connection/options.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Differences } from './differences.js';
-import { type RestoredSite, restoreReport } from './restore-report.js';
+import { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { commandsFor } from '../../connection/options.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Differences } from './differences.ts';
+import { type RestoredSite, restoreReport } from './restore-report.ts';
 
 const none = { count: 0, names: [] };
 const same: Differences = { joined: [], newer: none, secrets: [], notSeen: none, isComplete: true };

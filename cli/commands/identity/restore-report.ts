@@ -1,12 +1,12 @@
 // Formats what `slipway identity open` prints after a restore: each difference, and the commands that settle it.
 
-import type { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import type { CommandOf } from '../../connection/options.js';
-import type { View } from '../../presentation/text/view.js';
-import { wrap } from '../../presentation/text/wrap.js';
-import { type Differences, maxNamed, type SomeNodes } from './differences.js';
+import type { PendingMachine } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import type { CommandOf } from '../../connection/options.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { wrap } from '../../presentation/text/wrap.ts';
+import { type Differences, maxNamed, type SomeNodes } from './differences.ts';
 
 export interface RestoredSite {
   readonly isClosed: boolean;

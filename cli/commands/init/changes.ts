@@ -1,15 +1,15 @@
 // Formats the changes that `init --force` has made to an existing site.
 
 import { basename, resolve } from 'node:path';
-import { misplacedContent } from '../../../shared/config/misplaced.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { indented } from '../../presentation/text/wrap.js';
-import type { CreatedSite } from '../../site/create/create-site.js';
-import { sitePaths } from '../../site/file-table.js';
-import { secretsReminder } from '../../site/kubernetes/reminder.js';
-import { siteFile } from '../../site/layout.js';
-import type { Runtime } from '../../site/runtime/runtime.js';
-import { command, lineWidth, prose, step } from './paragraphs.js';
+import { misplacedContent } from '../../../shared/config/misplaced.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { indented } from '../../presentation/text/wrap.ts';
+import type { CreatedSite } from '../../site/create/create-site.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { secretsReminder } from '../../site/kubernetes/reminder.ts';
+import { siteFile } from '../../site/layout.ts';
+import type { Runtime } from '../../site/runtime/runtime.ts';
+import { command, lineWidth, prose, step } from './paragraphs.ts';
 
 const maxValueLength = 200;
 const hidden = '(not shown)';

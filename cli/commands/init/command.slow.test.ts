@@ -14,12 +14,12 @@ import { dirname, join, relative } from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { dialRefusal, parseCidr } from '../../../shared/net/dial-policy.js';
-import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { freePorts } from '../../demo/launch/ports.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { dialRefusal, parseCidr } from '../../../shared/net/dial-policy.ts';
+import { certificateSha256 } from '../../../shared/trust/report-envelope.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { freePorts } from '../../demo/launch/ports.ts';
 
 function newDirectory(): string {
   return join(testFolder(), `Ann's "new" $site`);

@@ -1,11 +1,11 @@
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { loadSettingsOnly } from '../../../services/provisioner/config.js';
-import { splitWords } from '../../../shared/process/shell-words.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { siteFile } from '../../site/layout.js';
+import { loadSettingsOnly } from '../../../services/provisioner/config.ts';
+import { splitWords } from '../../../shared/process/shell-words.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { siteFile } from '../../site/layout.ts';
 
 const joinRule = `# Our cloud.
 join:

@@ -1,18 +1,18 @@
 // Formats what `slipway init` has written, and the steps that follow.
 
-import { unlessLost } from '../../../shared/model/empty-store.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
-import type { SavedContext, SiteContext } from '../../site/context.js';
-import type { CreatedSite } from '../../site/create/create-site.js';
-import { localTokenFile } from '../../site/create/templates.js';
-import { sitePaths } from '../../site/file-table.js';
-import { applySecrets, helmUpgradeWords } from '../../site/kubernetes/advice.js';
-import { placeOf, siteFile } from '../../site/layout.js';
-import type { SiteNetwork } from '../../site/network.js';
-import type { ContainerEngine } from '../../site/runtime/container-engine.js';
-import type { Runtime } from '../../site/runtime/runtime.js';
-import { isPublishing, readSettings } from '../../site/settings.js';
-import { command, prose, step } from './paragraphs.js';
+import { unlessLost } from '../../../shared/model/empty-store.ts';
+import { joinWords } from '../../../shared/process/shell-words.ts';
+import type { SavedContext, SiteContext } from '../../site/context.ts';
+import type { CreatedSite } from '../../site/create/create-site.ts';
+import { localTokenFile } from '../../site/create/templates.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { applySecrets, helmUpgradeWords } from '../../site/kubernetes/advice.ts';
+import { placeOf, siteFile } from '../../site/layout.ts';
+import type { SiteNetwork } from '../../site/network.ts';
+import type { ContainerEngine } from '../../site/runtime/container-engine.ts';
+import type { Runtime } from '../../site/runtime/runtime.ts';
+import { isPublishing, readSettings } from '../../site/settings.ts';
+import { command, prose, step } from './paragraphs.ts';
 
 export interface WrittenSite extends Pick<CreatedSite, 'isNew' | 'preset' | 'settings'> {
   /** An absolute path. */

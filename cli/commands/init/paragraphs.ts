@@ -1,8 +1,8 @@
 // Formats the paragraphs and commands that `slipway init` prints. Only a path can make a line wider than the limit.
 
-import { joinWords } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { wrap } from '../../presentation/text/wrap.js';
+import { joinWords } from '../../../shared/process/shell-words.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { wrap } from '../../presentation/text/wrap.ts';
 
 export const lineWidth = 80;
 const continuation = ' \\';

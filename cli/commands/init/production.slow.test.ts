@@ -1,10 +1,10 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { reissueSiteCredentials } from '../../site/certs/renew.js';
-import { siteFile } from '../../site/layout.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { reissueSiteCredentials } from '../../site/certs/renew.ts';
+import { siteFile } from '../../site/layout.ts';
 
 const init = (site: string, ...flags: string[]) => ['init', site, '--host', 'site.example.net', ...flags];
 const starterFiles = (site: string) =>

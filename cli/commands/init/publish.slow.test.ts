@@ -2,12 +2,12 @@ import { X509Certificate } from 'node:crypto';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { reissueSiteCredentials } from '../../site/certs/renew.js';
-import { siteFile } from '../../site/layout.js';
-import { defaultProfilesFile } from '../../site/profiles.js';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { reissueSiteCredentials } from '../../site/certs/renew.ts';
+import { siteFile } from '../../site/layout.ts';
+import { defaultProfilesFile } from '../../site/profiles.ts';
 
 const runtimes = [{ flags: [] }, { flags: ['--compose'] }];
 const operatorUri = 'URI:slipway:role:operator';

@@ -2,7 +2,7 @@ import { createPrivateKey, createPublicKey } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 const hexKey = /^[0-9a-f]{64}$/;
 

@@ -1,9 +1,9 @@
 // The `slipway keys` commands, which create ed25519 key pairs for signing tokens.
 
 import type { Command } from 'commander';
-import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../../files/write.js';
-import { newKeyPair } from '../../site/key-pair.js';
-import type { Terminal } from '../../terminal.js';
+import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../../files/write.ts';
+import { newKeyPair } from '../../site/key-pair.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export function defineKeys(keys: Command, terminal: Terminal): void {
   keys

@@ -11,11 +11,11 @@ import {
 import { basename, dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { freePorts } from '../../demo/launch/ports.js';
-import { contextOf } from '../../site/context.js';
-import { siteFiles } from '../../site/file-table.js';
-import { isOnKubernetes } from '../../site/layout.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { freePorts } from '../../demo/launch/ports.ts';
+import { contextOf } from '../../site/context.ts';
+import { siteFiles } from '../../site/file-table.ts';
+import { isOnKubernetes } from '../../site/layout.ts';
 
 async function newSite(flag = '--kubernetes') {
   const site = join(testFolder(), "Ann's site");

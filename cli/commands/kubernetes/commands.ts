@@ -1,9 +1,9 @@
 // The `slipway kubernetes` commands, which bring a site's files and store to the Helm chart's pods.
 
 import type { Command } from 'commander';
-import type { Terminal } from '../../terminal.js';
-import { defineLoadStore } from './load-store.js';
-import { defineSecrets } from './secrets.js';
+import type { Terminal } from '../../terminal.ts';
+import { defineLoadStore } from './load-store.ts';
+import { defineSecrets } from './secrets.ts';
 
 export function defineKubernetes(kubernetes: Command, terminal: Terminal): void {
   defineSecrets(kubernetes, terminal);

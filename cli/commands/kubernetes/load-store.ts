@@ -11,15 +11,15 @@ import {
   type Restored,
   type RestoreTarget,
   StoreExistsError,
-} from '../../../services/provisioner/offline/restore.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { metered } from '../../files/streams.js';
-import { assertWithinLimits } from '../../site/backup/limits.js';
-import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
-import { storeOf } from '../../site/backup/site-store.js';
-import { createStaging, removeAbandonedStaging } from '../../site/backup/staging.js';
-import { newRestoreId } from '../../site/restore/restore-site.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../services/provisioner/offline/restore.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { metered } from '../../files/streams.ts';
+import { assertWithinLimits } from '../../site/backup/limits.ts';
+import { cancelOnStop, withProgress } from '../../site/backup/progress.ts';
+import { storeOf } from '../../site/backup/site-store.ts';
+import { createStaging, removeAbandonedStaging } from '../../site/backup/staging.ts';
+import { newRestoreId } from '../../site/restore/restore-site.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const usage = `Run it in the provisioner's pod while the chart has restore=true, with the file that "slipway restore" has left:
   kubectl exec -i slipway-provisioner-0 -- slipway kubernetes load-store <pending-restore/store.jsonl`;

@@ -2,11 +2,11 @@
 
 import { type Command, InvalidArgumentError } from 'commander';
 import { stringify } from 'yaml';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { findSite, type SiteChoice, siteOption } from '../../site/find.js';
-import { assertRecordedKey, recordKey } from '../../site/kubernetes/key-record.js';
-import { siteSecrets } from '../../site/kubernetes/site-secrets.js';
-import type { Terminal } from '../../terminal.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { findSite, type SiteChoice, siteOption } from '../../site/find.ts';
+import { assertRecordedKey, recordKey } from '../../site/kubernetes/key-record.ts';
+import { siteSecrets } from '../../site/kubernetes/site-secrets.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends SiteChoice {
   readonly release: string;

@@ -1,19 +1,19 @@
 // The `slipway nodes` and `slipway discover` commands, which call the discovery service.
 
 import { type Command, Option } from 'commander';
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import { DiscoverResponse, ListNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { count } from '../../../shared/text.js';
-import { UsageError } from '../../command-error.js';
-import { withDiscovery } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { collectLabel } from '../../options/parsers.js';
-import { openList, printPages } from '../../presentation/json/list.js';
-import { printJson } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { listRefused } from './refused.js';
-import { nodeLines, nodeRow } from './rows.js';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
+import { DiscoverResponse, ListNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { count } from '../../../shared/text.ts';
+import { UsageError } from '../../command-error.ts';
+import { withDiscovery } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { collectLabel } from '../../options/parsers.ts';
+import { openList, printPages } from '../../presentation/json/list.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { listRefused } from './refused.ts';
+import { nodeLines, nodeRow } from './rows.ts';
 
 interface Options extends ConnectionOptions {
   readonly component?: string[];

@@ -1,17 +1,17 @@
 // The `slipway nodes --refused` command.
 
 import { status } from '@grpc/grpc-js';
-import { pageSize } from '../../../client/pages.js';
-import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { withRefusals } from '../../connection/connect.js';
-import type { ConnectionOptions, Peer } from '../../connection/options.js';
-import { refusalLines } from '../../presentation/fleet/refusals.js';
-import { printJson } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+import { pageSize } from '../../../client/pages.ts';
+import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { withRefusals } from '../../connection/connect.ts';
+import type { ConnectionOptions, Peer } from '../../connection/options.ts';
+import { refusalLines } from '../../presentation/fleet/refusals.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export async function listRefused(
   options: ConnectionOptions & { json?: true },

@@ -1,12 +1,12 @@
 // Formats the table of `slipway nodes`.
 
-import { type Node, NodeSource } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { displayAddress, routeOf } from '../../../shared/model/route.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import { type Column, table } from '../../presentation/text/table.js';
-import { formatDistance } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
+import { type Node, NodeSource } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { displayAddress, routeOf } from '../../../shared/model/route.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import { type Column, table } from '../../presentation/text/table.ts';
+import { formatDistance } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
 
 const columns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },

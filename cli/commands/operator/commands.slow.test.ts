@@ -13,9 +13,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { freePorts } from '../../demo/launch/ports.js';
-import { mounts, siteFile } from '../../site/layout.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { freePorts } from '../../demo/launch/ports.ts';
+import { mounts, siteFile } from '../../site/layout.ts';
 
 /** Creates a site whose services are not running. */
 async function newSite(...flags: string[]) {

@@ -1,13 +1,13 @@
 // The `slipway operator` commands, which give people access to a site and withdraw it.
 
 import { type Command, Option } from 'commander';
-import { addConnectionOptions } from '../../connection/options.js';
-import { wholeNumberParser } from '../../options/parsers.js';
-import { siteOption } from '../../site/find.js';
-import type { Terminal } from '../../terminal.js';
-import { type AddOptions, addOperator } from './add.js';
-import { type ListOptions, listOperators } from './list.js';
-import { type RevokeOptions, revokeOperator } from './revoke.js';
+import { addConnectionOptions } from '../../connection/options.ts';
+import { wholeNumberParser } from '../../options/parsers.ts';
+import { siteOption } from '../../site/find.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type AddOptions, addOperator } from './add.ts';
+import { type ListOptions, listOperators } from './list.ts';
+import { type RevokeOptions, revokeOperator } from './revoke.ts';
 
 /** The days of validity of a certificate from `operator add`. @limit commands Exit code 2. */
 const maxDays = 3_650;

@@ -1,12 +1,12 @@
 // Combines the certificates in a site's files with those that the provisioner lists.
 
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../../shared/errors.js';
-import type { ListOperatorsResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
-import { holderName } from '../../../shared/grpc/server/peer-name.js';
-import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.js';
-import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
-import { certificatesIn, type Holder, type OperatorSite } from '../../site/operators.js';
+import { messageOf } from '../../../shared/errors.ts';
+import type { ListOperatorsResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { holderName } from '../../../shared/grpc/server/peer-name.ts';
+import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.ts';
+import { type OperatorConnection, statusOf } from '../../connection/first-connection.ts';
+import { certificatesIn, type Holder, type OperatorSite } from '../../site/operators.ts';
 
 export interface KnownCertificate {
   readonly name: string;

@@ -1,24 +1,24 @@
 // Implements `slipway operator list`, which shows the site's certificates, its revocations and the admins' live tokens.
 
-import { messageOf } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { withFirstConnection } from '../../connection/first-connection.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { withFirstConnection } from '../../connection/first-connection.ts';
 import {
   type CommandOf,
   type ConnectionOptions,
   commandsFor,
   connectionWords,
-} from '../../connection/options.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { table } from '../../presentation/text/table.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { SiteChoice } from '../../site/find.js';
-import { connectedSite, holdersOf, isPerson } from '../../site/operators.js';
-import { connectionsTo, type FoundRevocations, readRevocations } from '../../site/revocations.js';
-import type { Terminal } from '../../terminal.js';
-import { combine, describeFailure, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.js';
-import { fetchLiveTokens, type LiveTokens, liveTokenLines } from './live-tokens.js';
-import { recordAtProvisioner } from './record.js';
+} from '../../connection/options.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { table } from '../../presentation/text/table.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { SiteChoice } from '../../site/find.ts';
+import { connectedSite, holdersOf, isPerson } from '../../site/operators.ts';
+import { connectionsTo, type FoundRevocations, readRevocations } from '../../site/revocations.ts';
+import type { Terminal } from '../../terminal.ts';
+import { combine, describeFailure, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
+import { fetchLiveTokens, type LiveTokens, liveTokenLines } from './live-tokens.ts';
+import { recordAtProvisioner } from './record.ts';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
 

@@ -1,14 +1,14 @@
 // Finds the provisioning tokens that operators have requested, and that can still enrol a machine.
 
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../../shared/errors.js';
-import { TokenServiceService, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
-import type { CommandOf } from '../../connection/options.js';
-import { fetchTokens } from '../../connection/tokens.js';
-import { abbreviationLength, tokenState } from '../../presentation/tokens.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { TokenServiceService, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { type OperatorConnection, statusOf } from '../../connection/first-connection.ts';
+import type { CommandOf } from '../../connection/options.ts';
+import { fetchTokens } from '../../connection/tokens.ts';
+import { abbreviationLength, tokenState } from '../../presentation/tokens.ts';
 
 export interface LiveTokens {
   readonly tokens: readonly TokenSummary[];

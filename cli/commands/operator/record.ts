@@ -1,10 +1,10 @@
 // Sends the certificates in a site's files to the provisioner, which may run on a host that lacks those files.
 
-import { type OperatorConnection, withFirstConnection } from '../../connection/first-connection.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import { type Holder, isPerson } from '../../site/operators.js';
-import { limitToSite } from '../../site/own-connection.js';
-import type { Terminal } from '../../terminal.js';
+import { type OperatorConnection, withFirstConnection } from '../../connection/first-connection.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import { type Holder, isPerson } from '../../site/operators.ts';
+import { limitToSite } from '../../site/own-connection.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /** The limit of RecordOperators. */
 const perCall = 100;

@@ -1,13 +1,13 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommandError } from '../../command-error.js';
-import type { OperatorConnection } from '../../connection/first-connection.js';
-import { commandsFor } from '../../connection/options.js';
-import { describeRemains } from './remains.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { CommandError } from '../../command-error.ts';
+import type { OperatorConnection } from '../../connection/first-connection.ts';
+import { commandsFor } from '../../connection/options.ts';
+import { describeRemains } from './remains.ts';
 
 const now = new Date('2030-01-01');
 const later = new Date('2030-02-01');

@@ -1,17 +1,17 @@
 // Describes what a person leaves behind after a revocation: other keys, tokens, and work in progress.
 
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../../shared/errors.js';
-import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import {
   type Rollout,
   RolloutServiceService,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
-import type { CommandOf } from '../../connection/options.js';
-import type { KnownCertificate } from './known.js';
-import { fetchLiveTokens, liveTokenLines } from './live-tokens.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { type OperatorConnection, statusOf } from '../../connection/first-connection.ts';
+import type { CommandOf } from '../../connection/options.ts';
+import type { KnownCertificate } from './known.ts';
+import { fetchLiveTokens, liveTokenLines } from './live-tokens.ts';
 
 /** Returns lines that are not escaped for a terminal. Never rejects. */
 export async function describeRemains(

@@ -2,31 +2,31 @@
 
 import { existsSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../../shared/errors.js';
-import type { RevokeOperatorResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { readRevocationList } from '../../../shared/trust/revoked-tokens.js';
-import { CommandError } from '../../command-error.js';
-import { confirm } from '../../confirm.js';
-import { withOperators } from '../../connection/connect.js';
-import { type OperatorConnection, statusOf } from '../../connection/first-connection.js';
-import { type ConnectionOptions, commandsFor } from '../../connection/options.js';
-import { fetchSiteLabel } from '../../connection/site-label.js';
-import type { SiteChoice } from '../../site/find.js';
-import { secretsReminder } from '../../site/kubernetes/reminder.js';
+import { messageOf } from '../../../shared/errors.ts';
+import type { RevokeOperatorResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { readRevocationList } from '../../../shared/trust/revoked-tokens.ts';
+import { CommandError } from '../../command-error.ts';
+import { confirm } from '../../confirm.ts';
+import { withOperators } from '../../connection/connect.ts';
+import { type OperatorConnection, statusOf } from '../../connection/first-connection.ts';
+import { type ConnectionOptions, commandsFor } from '../../connection/options.ts';
+import { fetchSiteLabel } from '../../connection/site-label.ts';
+import type { SiteChoice } from '../../site/find.ts';
+import { secretsReminder } from '../../site/kubernetes/reminder.ts';
 import {
   certificatesIn,
   connectedSite,
   holderOf,
   holdersOf,
   type OperatorSite,
-} from '../../site/operators.js';
-import { limitToSite } from '../../site/own-connection.js';
-import { appendToList } from '../../site/revocation-list.js';
-import type { Terminal } from '../../terminal.js';
-import { combine, fetchListing, fromFile, gapsOf, type Listing } from './known.js';
-import { describeRemains, otherKeyLines } from './remains.js';
-import { type Selection, select } from './select.js';
+} from '../../site/operators.ts';
+import { limitToSite } from '../../site/own-connection.ts';
+import { appendToList } from '../../site/revocation-list.ts';
+import type { Terminal } from '../../terminal.ts';
+import { combine, fetchListing, fromFile, gapsOf, type Listing } from './known.ts';
+import { describeRemains, otherKeyLines } from './remains.ts';
+import { type Selection, select } from './select.ts';
 
 export type RevokeOptions = ConnectionOptions & SiteChoice & { readonly yes?: true };
 

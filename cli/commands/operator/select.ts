@@ -2,18 +2,18 @@
 
 import { existsSync } from 'node:fs';
 import { status } from '@grpc/grpc-js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { resolveOperatorName } from '../../../shared/tls/site-admin.js';
-import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { parseAccessFile } from '../../connection/access-file.js';
-import { statusOf } from '../../connection/first-connection.js';
-import { readText } from '../../files/read.js';
-import { holderOf, type OperatorSite } from '../../site/operators.js';
-import type { Terminal } from '../../terminal.js';
-import { fromFile, gapsOf, type KnownCertificate, type Listing } from './known.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { resolveOperatorName } from '../../../shared/tls/site-admin.ts';
+import { sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { parseAccessFile } from '../../connection/access-file.ts';
+import { statusOf } from '../../connection/first-connection.ts';
+import { readText } from '../../files/read.ts';
+import { holderOf, type OperatorSite } from '../../site/operators.ts';
+import type { Terminal } from '../../terminal.ts';
+import { fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
 
 export interface Selection {
   readonly isByName: boolean;

@@ -1,10 +1,10 @@
 import { writeFileSync } from 'node:fs';
 import { expect, onTestFinished, test } from 'vitest';
-import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { readCheckout } from '../../site/checkout.js';
+import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { answering, startFakeServices } from '../../../test/support/fakes/fake-provisioner.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { readCheckout } from '../../site/checkout.ts';
 
 const profiles = (text: string) =>
   `profiles: [{ name: web, match: { identity: "*" }, files: [{ path: /etc/a, content: ${text} }] }]`;

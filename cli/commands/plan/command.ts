@@ -1,32 +1,32 @@
 // The `slipway plan` command.
 
 import type { Command } from 'commander';
-import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import { withFleet } from '../../connection/connect.js';
-import { takeoverWaitMs } from '../../connection/current-records.js';
-import { extra, extraTimeoutMs } from '../../connection/extra.js';
-import { checkFilter, suggestName } from '../../connection/names.js';
-import { addConnectionOptions, type ConnectionOptions, connectionWords } from '../../connection/options.js';
-import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../../connection/plan.js';
+import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { joinWords } from '../../../shared/process/shell-words.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import { withFleet } from '../../connection/connect.ts';
+import { takeoverWaitMs } from '../../connection/current-records.ts';
+import { extra, extraTimeoutMs } from '../../connection/extra.ts';
+import { checkFilter, suggestName } from '../../connection/names.ts';
+import { addConnectionOptions, type ConnectionOptions, connectionWords } from '../../connection/options.ts';
+import { failedElsewhere, fetchPlan, type Plan, planApiOf } from '../../connection/plan.ts';
 import {
   addFilterOptions,
   type FilterOptions,
   filterOf,
   filterWords,
   hasFilter,
-} from '../../options/node-filter.js';
-import { printJson } from '../../presentation/json/print.js';
-import { planLines } from '../../presentation/plan/lines.js';
-import { listed } from '../../presentation/status/extras.js';
-import { withNodeProgress } from '../../presentation/text/progress.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { hasLocalEdits, isInCheckout } from './local-edits.js';
+} from '../../options/node-filter.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { planLines } from '../../presentation/plan/lines.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import { withNodeProgress } from '../../presentation/text/progress.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { hasLocalEdits, isInCheckout } from './local-edits.ts';
 
 interface Options extends ConnectionOptions, FilterOptions {
   readonly full?: true;

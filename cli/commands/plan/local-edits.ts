@@ -1,9 +1,9 @@
 // Detects a checkout whose files differ from the published revision, which is all that a plan can see.
 
 import { existsSync } from 'node:fs';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import { sitePaths } from '../../site/file-table.js';
-import { enclosingSite, siteFile } from '../../site/layout.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { enclosingSite, siteFile } from '../../site/layout.ts';
 
 /** Returns true if `slipway apply` would find profiles here. */
 export function isInCheckout(): boolean {
@@ -21,8 +21,8 @@ export function isInCheckout(): boolean {
 export async function hasLocalEdits(revision: string): Promise<boolean> {
   try {
     // Both load the profile compiler, which would slow down every start of the command.
-    const { defaultProfilesFile } = await import('../../site/profiles.js');
-    const { readCheckout } = await import('../../site/checkout.js');
+    const { defaultProfilesFile } = await import('../../site/profiles.ts');
+    const { readCheckout } = await import('../../site/checkout.ts');
     const { set } = await readCheckout(await defaultProfilesFile(), { detectsCopiedKeys: false });
     return withoutSecrets(set.revision) !== withoutSecrets(revision);
   } catch {

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { oneProfile, writeProfiles } from '../../../test/support/profiles.ts';
 
 const risky = oneProfile('ssh_host_certificate: true', 'upgrade: 2');
 

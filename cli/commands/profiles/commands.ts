@@ -8,26 +8,26 @@ import {
   loadProfiles,
   ProfileError,
   profileNotes,
-} from '../../../services/provisioner/offline/profiles.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
-import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { type CheckedCheckout, readCheckedCheckout } from '../../site/git/checked-checkout.js';
+} from '../../../services/provisioner/offline/profiles.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { type CheckedCheckout, readCheckedCheckout } from '../../site/git/checked-checkout.ts';
 import {
   defaultProfilesFile,
   findUnreadableProfileFiles,
   isInPublishingSite,
   profileFilesAt,
-} from '../../site/profiles.js';
-import type { Terminal } from '../../terminal.js';
-import { defineDiff } from './diff-command.js';
-import { renderedDocument, renderedLines } from './lines.js';
-import { addRevisionCommands } from './revision-commands.js';
+} from '../../site/profiles.ts';
+import type { Terminal } from '../../terminal.ts';
+import { defineDiff } from './diff-command.ts';
+import { renderedDocument, renderedLines } from './lines.ts';
+import { addRevisionCommands } from './revision-commands.ts';
 
 const fileHelp = 'profiles file (default: profiles.yaml, or that of the site in this directory)';
 

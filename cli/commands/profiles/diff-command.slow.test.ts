@@ -3,10 +3,10 @@ import { createHash } from 'node:crypto';
 import { readFileSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { Repository } from '../../../test/support/git-repository.js';
-import { oneProfile, writeProfiles } from '../../../test/support/profiles.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { Repository } from '../../../test/support/git-repository.ts';
+import { oneProfile, writeProfiles } from '../../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 const env = { PATH: process.env.PATH ?? '' };
 const diff = (...args: string[]) => slipway(['profiles', 'diff', ...args], { env });

@@ -2,32 +2,32 @@
 
 import { stat } from 'node:fs/promises';
 import { type Command, Option } from 'commander';
-import { SettingsError } from '../../../client/settings-error.js';
-import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
+import { SettingsError } from '../../../client/settings-error.ts';
+import type { ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
 import {
   type Bundle,
   loadBundle,
   loadProfiles,
   ProfileFiles,
-} from '../../../services/provisioner/offline/profiles.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { withFleet } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.js';
-import { profileInputPages } from '../../connection/profile-inputs.js';
-import { fetchBundle, findRevision } from '../../connection/revisions.js';
-import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.js';
-import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
-import { compareNodes, type DiffReport, reportText } from '../../presentation/diff/report.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.js';
-import type { Terminal } from '../../terminal.js';
-import { filesAtRevision } from './git-revision.js';
+} from '../../../services/provisioner/offline/profiles.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { withFleet } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions, flagOf } from '../../connection/options.ts';
+import { profileInputPages } from '../../connection/profile-inputs.ts';
+import { fetchBundle, findRevision } from '../../connection/revisions.ts';
+import { addFilterOptions, type FilterOptions, filterNames, filterOf } from '../../options/node-filter.ts';
+import { addNodeOptions, identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.ts';
+import { compareNodes, type DiffReport, reportText } from '../../presentation/diff/report.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { defaultProfilesFile, profileFilesAt } from '../../site/profiles.ts';
+import type { Terminal } from '../../terminal.ts';
+import { filesAtRevision } from './git-revision.ts';
 
 interface Options extends ConnectionOptions, Omit<FilterOptions, 'label'>, NodeOptions {
   readonly rows?: true;

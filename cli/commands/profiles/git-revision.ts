@@ -9,14 +9,14 @@ import {
   listOnDisk,
   ProfileFiles,
   readBounded,
-} from '../../../services/provisioner/offline/profiles.js';
-import { messageOf } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { quote } from '../../../shared/text.js';
-import { UsageError } from '../../command-error.js';
-import { lfsDigestOf } from '../../site/git/lfs.js';
-import { Git } from '../../site/git/run.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../services/provisioner/offline/profiles.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { quote } from '../../../shared/text.ts';
+import { UsageError } from '../../command-error.ts';
+import { lfsDigestOf } from '../../site/git/lfs.ts';
+import { Git } from '../../site/git/run.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface GitObject {
   /** Undefined if there is no such object. */

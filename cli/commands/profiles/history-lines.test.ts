@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult, Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
-import { historyLines, revisionAsChange } from './history-lines.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult, Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
+import { historyLines, revisionAsChange } from './history-lines.ts';
 
 const applied = { revision: '0123456789abcdef', startedBy: 'ann', startedAt: fromNoon(-60) };
 const narrow = { ...plainView, columns: 80 };

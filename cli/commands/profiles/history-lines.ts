@@ -1,19 +1,19 @@
 // Formats the table of `slipway profiles history`.
 
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
 import {
   changeAuthor,
   changeIds,
   changeTitle,
   styledChangeResult,
-} from '../../presentation/describe/changes.js';
-import { type Column, tableWithNotes } from '../../presentation/text/table.js';
-import { formatAge } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
+} from '../../presentation/describe/changes.ts';
+import { type Column, tableWithNotes } from '../../presentation/text/table.ts';
+import { formatAge } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
 
 const columns: readonly Column[] = [
   { title: 'ID', noTruncate: true },

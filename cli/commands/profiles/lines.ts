@@ -1,11 +1,11 @@
 // Formats the result of `slipway profiles render`.
 
 import { isUtf8 } from 'node:buffer';
-import type { Evaluation } from '../../../services/provisioner/offline/profiles.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
+import type { Evaluation } from '../../../services/provisioner/offline/profiles.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
 
 interface RenderedFile {
   readonly path: string;

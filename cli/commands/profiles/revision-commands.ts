@@ -3,22 +3,22 @@
 import { mkdir, readdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import type { Command } from 'commander';
-import { bundleProblem } from '../../../services/provisioner/offline/profiles.js';
-import { messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { Revision, RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { listChanges } from '../../connection/changes.js';
-import type { Connection } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { historyLines, revisionAsChange } from './history-lines.js';
+import { bundleProblem } from '../../../services/provisioner/offline/profiles.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { Revision, RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { listChanges } from '../../connection/changes.ts';
+import type { Connection } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { historyLines, revisionAsChange } from './history-lines.ts';
 
 interface Options extends ConnectionOptions {
   readonly revision?: string;
@@ -56,7 +56,7 @@ async function listHistory(
   const { revisions } = await connection.call(RevisionServiceService.listRevisions, {});
   const changes = (await listChanges(connection))?.changes;
   if (json) {
-    const { toDocument } = await import('../../presentation/json/document.js');
+    const { toDocument } = await import('../../presentation/json/document.ts');
     const documents = revisions.map((revision) => {
       const { title, author } = changes?.find(({ id }) => id === revision.change) ?? {};
       return { ...toDocument('slipway.provisioner.v1.Revision', Revision, revision), title, author };

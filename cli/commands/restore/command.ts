@@ -3,30 +3,30 @@
 import { existsSync, readdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { collectKeyOption, readIdentities } from '../../site/backup/age-keys.js';
-import { offlineReadLines, storeTimeOf } from '../../site/backup/offline-read.js';
-import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
-import { checkDecryption, type Decryption } from '../../site/backup/read-archive.js';
-import { isIncidental } from '../../site/backup/site-contents.js';
-import { removeAbandonedStaging } from '../../site/backup/staging.js';
-import { nameCas, readRotations } from '../../site/ca/rotation.js';
-import { contextOf, type SavedContext, saveSiteContext } from '../../site/context.js';
-import { sitePaths } from '../../site/file-table.js';
-import { restoreCommands } from '../../site/kubernetes/advice.js';
-import { siteFile } from '../../site/layout.js';
-import type { NewerCas } from '../../site/restore/newer-cas.js';
-import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.js';
-import { assumeOption } from '../../site/revocations.js';
-import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.js';
-import { installSite } from '../../site/runtime/runtime.js';
-import { assertSystemdSite } from '../../site/runtime/systemd.js';
-import { usesNodeKeys } from '../../site/settings.js';
-import type { Terminal } from '../../terminal.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { collectKeyOption, readIdentities } from '../../site/backup/age-keys.ts';
+import { offlineReadLines, storeTimeOf } from '../../site/backup/offline-read.ts';
+import { cancelOnStop, withProgress } from '../../site/backup/progress.ts';
+import { checkDecryption, type Decryption } from '../../site/backup/read-archive.ts';
+import { isIncidental } from '../../site/backup/site-contents.ts';
+import { removeAbandonedStaging } from '../../site/backup/staging.ts';
+import { nameCas, readRotations } from '../../site/ca/rotation.ts';
+import { contextOf, type SavedContext, saveSiteContext } from '../../site/context.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { restoreCommands } from '../../site/kubernetes/advice.ts';
+import { siteFile } from '../../site/layout.ts';
+import type { NewerCas } from '../../site/restore/newer-cas.ts';
+import { type RestoredSite, type RestoreOptions, restoreSite } from '../../site/restore/restore-site.ts';
+import { assumeOption } from '../../site/revocations.ts';
+import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.ts';
+import { installSite } from '../../site/runtime/runtime.ts';
+import { assertSystemdSite } from '../../site/runtime/systemd.ts';
+import { usesNodeKeys } from '../../site/settings.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends Omit<RestoreOptions, 'decryption'> {
   readonly identity?: readonly string[];
@@ -65,7 +65,7 @@ export function defineRestore(restore: Command, terminal: Terminal): void {
         const decryption = await prepareDecryption(archive, options, terminal);
         if (directory !== undefined)
           terminal.err('warning: a dry run checks only the backup, not DIR or the options for it\n');
-        return (await import('./dry-run.js')).runDryRun(archive, decryption, terminal);
+        return (await import('./dry-run.ts')).runDryRun(archive, decryption, terminal);
       }
       if (directory === undefined) return restore.error("error: missing required argument 'DIR'");
       if (directory === '') throw new UsageError('DIR is empty. Pass "." for the current directory.');

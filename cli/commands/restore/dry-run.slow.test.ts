@@ -13,16 +13,16 @@ import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import { create, extract } from 'tar';
 import { expect, onTestFinished, test } from 'vitest';
-import { publishRevision, siteToBackUp, storesOf } from '../../../test/support/backup-suite.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { type SlipwayOptions, slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { checkedInRecord } from '../../../test/support/node-records.js';
-import { editSettings } from '../../../test/support/secret-site.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import type { Manifest } from '../../site/backup/archive.js';
-import { readArchive } from '../../site/backup/read-archive.js';
-import { newKeyPair } from '../../site/key-pair.js';
-import { listFiles } from '../../site/restore/move-files.js';
+import { publishRevision, siteToBackUp, storesOf } from '../../../test/support/backup-suite.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { type SlipwayOptions, slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { checkedInRecord } from '../../../test/support/node-records.ts';
+import { editSettings } from '../../../test/support/secret-site.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import type { Manifest } from '../../site/backup/archive.ts';
+import { readArchive } from '../../site/backup/read-archive.ts';
+import { newKeyPair } from '../../site/key-pair.ts';
+import { listFiles } from '../../site/restore/move-files.ts';
 
 const profiles = {
   secrets_dir: 'secrets',

@@ -1,15 +1,15 @@
 // Runs `slipway restore --dry-run`.
 
-import type { ProfileFacts } from '../../../services/provisioner/offline/inspect-site.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import { offlineReadLines } from '../../site/backup/offline-read.js';
-import { cancelOnStop, withProgress } from '../../site/backup/progress.js';
-import type { Decryption } from '../../site/backup/read-archive.js';
-import { type DryRun, dryRunRestore } from '../../site/restore/dry-run.js';
-import type { Terminal } from '../../terminal.js';
+import type { ProfileFacts } from '../../../services/provisioner/offline/inspect-site.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import { offlineReadLines } from '../../site/backup/offline-read.ts';
+import { cancelOnStop, withProgress } from '../../site/backup/progress.ts';
+import type { Decryption } from '../../site/backup/read-archive.ts';
+import { type DryRun, dryRunRestore } from '../../site/restore/dry-run.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const outsideNote = ' (a backup has no files from outside the site)';
 

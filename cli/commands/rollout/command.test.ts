@@ -1,17 +1,17 @@
 import { status } from '@grpc/grpc-js';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { Transport } from '../../../client/transport.js';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { Transport } from '../../../client/transport.ts';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
-import { listItems, listLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
+import { listItems, listLines } from './lines.ts';
 
 const ended = { state: RolloutState.FINISHED, startedBy: 'ci', endedAt: fromNoon(0), nodes: 2, succeeded: 2 };
 const update = Rollout.create({

@@ -1,25 +1,25 @@
 // The `slipway rollout` commands: list, show, stop and resume.
 
 import type { Command } from 'commander';
-import { ChangeApi } from '../../../client/change-api.js';
+import { ChangeApi } from '../../../client/change-api.ts';
 import {
   type Change,
   ChangeServiceService as changes,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   ListRolloutsResponse,
   Rollout,
   RolloutServiceService as rollouts,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { CommandError, exitCodes, SilentExitError } from '../../command-error.js';
-import { listChanges, type Resolved, resolveId } from '../../connection/changes.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { changeName } from '../../presentation/describe/changes.js';
-import { jsonDocument, printJson } from '../../presentation/json/print.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import { viewOf } from '../../presentation/text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import { listChanges, type Resolved, resolveId } from '../../connection/changes.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { changeName } from '../../presentation/describe/changes.ts';
+import { jsonDocument, printJson } from '../../presentation/json/print.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import { viewOf } from '../../presentation/text/view.ts';
 import {
   allowAbsentHelp,
   type Call,
@@ -32,9 +32,9 @@ import {
   showSummary,
   textOutput,
   withRollouts,
-} from '../../rollout/follow.js';
-import type { Terminal } from '../../terminal.js';
-import { headingLines, listItems, listLines, resultLines } from './lines.js';
+} from '../../rollout/follow.ts';
+import type { Terminal } from '../../terminal.ts';
+import { headingLines, listItems, listLines, resultLines } from './lines.ts';
 
 interface Options extends ConnectionOptions, EndFlags {
   readonly json?: true;

@@ -1,28 +1,28 @@
 // Formats `slipway rollout list`, and the lines of `slipway rollout show` that surround a rollout's report.
 
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { Resolved } from '../../connection/changes.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import { changeEffects, failedProfile } from '../../presentation/describe/attention.js';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { Resolved } from '../../connection/changes.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import { changeEffects, failedProfile } from '../../presentation/describe/attention.ts';
 import {
   changeAuthor,
   changeIds,
   changeTitle,
   styledChangeResult,
-} from '../../presentation/describe/changes.js';
-import { rolloutResult, rolloutTitle, totalsOf } from '../../presentation/describe/rollouts.js';
-import { joinLines, printableLines } from '../../presentation/text/multiline.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { colourise } from '../../presentation/text/style.js';
-import { type Column, tableWithNotes } from '../../presentation/text/table.js';
-import { formatAge, formatClock } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import { indented, wrap } from '../../presentation/text/wrap.js';
-import { undoCommand, undoLines } from '../../rollout/report.js';
+} from '../../presentation/describe/changes.ts';
+import { rolloutResult, rolloutTitle, totalsOf } from '../../presentation/describe/rollouts.ts';
+import { joinLines, printableLines } from '../../presentation/text/multiline.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { colourise } from '../../presentation/text/style.ts';
+import { type Column, tableWithNotes } from '../../presentation/text/table.ts';
+import { formatAge, formatClock } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { indented, wrap } from '../../presentation/text/wrap.ts';
+import { undoCommand, undoLines } from '../../rollout/report.ts';
 
 const columns: readonly Column[] = [
   { title: 'ID', noTruncate: true },

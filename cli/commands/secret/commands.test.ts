@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { maxStoredSecretBytes } from '../../../shared/model/secret-name.js';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { deletionLines, settingLines, updateCommand } from './effect.js';
+import { maxStoredSecretBytes } from '../../../shared/model/secret-name.ts';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { deletionLines, settingLines, updateCommand } from './effect.ts';
 
 test.for([
   [['pw', 'hunter2'], 'cannot be an argument'],

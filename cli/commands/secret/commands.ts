@@ -2,30 +2,30 @@
 
 import { createReadStream } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
 import {
   DeleteSecretResponse,
   SetSecretResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
+} from '../../../shared/gen/slipway/provisioner/v1/secrets.ts';
 import {
   labelOf,
   maxStoredSecretBytes,
   secretNamePattern,
   secretNameRule,
-} from '../../../shared/model/secret-name.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { withSecrets } from '../../connection/secrets.js';
-import { peek } from '../../files/streams.js';
-import { identityOf } from '../../options/node-values.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { lfsDigestOf } from '../../site/git/lfs.js';
-import type { Terminal } from '../../terminal.js';
-import { deletionLines, findEffect, type SecretChange, settingLines, updateCommand } from './effect.js';
-import { listSecrets } from './list.js';
+} from '../../../shared/model/secret-name.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { withSecrets } from '../../connection/secrets.ts';
+import { peek } from '../../files/streams.ts';
+import { identityOf } from '../../options/node-values.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { lfsDigestOf } from '../../site/git/lfs.ts';
+import type { Terminal } from '../../terminal.ts';
+import { deletionLines, findEffect, type SecretChange, settingLines, updateCommand } from './effect.ts';
+import { listSecrets } from './list.ts';
 
 interface Options extends ConnectionOptions {
   readonly node?: string;

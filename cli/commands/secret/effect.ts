@@ -1,15 +1,15 @@
 // Finds and describes the nodes that a change of a secret affects.
 
-import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import type { Connection } from '../../connection/connect.js';
-import { type ConnectionOptions, commandsFor } from '../../connection/options.js';
-import { fetchPlan, planApiOf } from '../../connection/plan.js';
-import { filterOf } from '../../options/node-filter.js';
-import { withNodeProgress } from '../../presentation/text/progress.js';
-import type { Terminal } from '../../terminal.js';
+import { type NodePlan, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Connection } from '../../connection/connect.ts';
+import { type ConnectionOptions, commandsFor } from '../../connection/options.ts';
+import { fetchPlan, planApiOf } from '../../connection/plan.ts';
+import { filterOf } from '../../options/node-filter.ts';
+import { withNodeProgress } from '../../presentation/text/progress.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export interface SecretChange {
   readonly name: string;

@@ -1,20 +1,20 @@
 // The `slipway secret list` command.
 
-import { pageSize, pagesOf } from '../../../client/pages.js';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
 import {
   ListSecretsResponse,
   type SecretSummary,
-} from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import { withSecrets } from '../../connection/secrets.js';
-import { printJson } from '../../presentation/json/print.js';
-import { type Column, table } from '../../presentation/text/table.js';
-import { formatRoughSpan } from '../../presentation/text/time.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import { withSecrets } from '../../connection/secrets.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { type Column, table } from '../../presentation/text/table.ts';
+import { formatRoughSpan } from '../../presentation/text/time.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const columns: readonly Column[] = [
   { title: 'NAME', noTruncate: true },

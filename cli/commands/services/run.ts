@@ -1,6 +1,6 @@
 // Runs a service inside the CLI process, loading only that service's code.
 
-import type { ServiceName } from '../../terminal.js';
+import type { ServiceName } from '../../terminal.ts';
 
 /** Runs the service, which exits the process when it stops. */
 export async function runService(
@@ -12,12 +12,12 @@ export async function runService(
   process.argv = [...process.argv.slice(0, 2), ...flags];
   switch (name) {
     case 'discovery':
-      return (await import('../../../services/discovery/program.js')).runDiscovery(process);
+      return (await import('../../../services/discovery/program.ts')).runDiscovery(process);
     case 'provisioner':
-      return (await import('../../../services/provisioner/program.js')).runProvisioner(process);
+      return (await import('../../../services/provisioner/program.ts')).runProvisioner(process);
     case 'agent':
-      return (await import('../../../services/agent/program.js')).runAgent(process);
+      return (await import('../../../services/agent/program.ts')).runAgent(process);
     case 'mock-node':
-      return (await import('../../../services/mock-node/program.js')).runMockNode(process);
+      return (await import('../../../services/mock-node/program.ts')).runMockNode(process);
   }
 }

@@ -1,38 +1,38 @@
 // The `slipway status` command.
 
 import type { Command } from 'commander';
-import { needsOperator } from '../../../shared/attention/change-causes.js';
+import { needsOperator } from '../../../shared/attention/change-causes.ts';
 import {
   FleetServiceService,
   GetFleetHealthResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import {
   InspectionServiceService,
   ListNodeProblemsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
 import {
   GetStatusResponse,
   type ProvisionerServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   ListRolloutsResponse,
   RolloutServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import {
   ListWebhooksResponse,
   WebhookServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { CommandError } from '../../command-error.js';
-import { listChanges } from '../../connection/changes.js';
-import { type Connection, withProvisioner } from '../../connection/connect.js';
-import { extra, extraTimeoutMs } from '../../connection/extra.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import { type Extra, listed } from '../../presentation/status/extras.js';
-import { type StatusExtras, statusLines } from '../../presentation/status/lines.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { CommandError } from '../../command-error.ts';
+import { listChanges } from '../../connection/changes.ts';
+import { type Connection, withProvisioner } from '../../connection/connect.ts';
+import { extra, extraTimeoutMs } from '../../connection/extra.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import { type Extra, listed } from '../../presentation/status/extras.ts';
+import { type StatusExtras, statusLines } from '../../presentation/status/lines.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly verbose?: true;
@@ -93,7 +93,7 @@ async function printDocument(
       provisioner.call(InspectionServiceService.listNodeProblems, { limit: namesPerProblem }, extraTimeoutMs),
     ),
   ]);
-  const { toDocument } = await import('../../presentation/json/document.js');
+  const { toDocument } = await import('../../presentation/json/document.ts');
   const openRollouts = listed(extras.rollouts)?.rollouts.filter(
     (each) => needsOperator(each) || each.catchUpUntil,
   );

@@ -1,10 +1,10 @@
 // Formats a token's claims for display. The token is untrusted, so all its text is escaped.
 
-import { formatDuration } from '../../../shared/config/durations.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { formatUnixTime, timeClaim } from '../../../shared/trust/claims.js';
-import type { DecodedToken } from '../../../shared/trust/compact-token.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { formatUnixTime, timeClaim } from '../../../shared/trust/claims.ts';
+import type { DecodedToken } from '../../../shared/trust/compact-token.ts';
 
 /** Labels for claims with abbreviated names. */
 const meanings: Readonly<Record<string, string>> = {

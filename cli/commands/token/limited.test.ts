@@ -1,9 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { parseEphemeral } from '../../options/token.js';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { parseEphemeral } from '../../options/token.ts';
 
 const now = new Date('2026-12-01T00:00:00Z');
 const inDays = (days: number) => now.getTime() / 1000 + days * 86_400;

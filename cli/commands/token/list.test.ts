@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { calendarOf } from '../../presentation/text/calendar.js';
-import { tokenLines } from './list.js';
+import { TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { calendarOf } from '../../presentation/text/calendar.ts';
+import { tokenLines } from './list.ts';
 
 const now = Date.UTC(2030, 0, 1);
 const inHours = (hours: number) => new Date(now + hours * 3_600_000);

@@ -1,18 +1,18 @@
 // The `slipway token list` command, which lists the tokens that the provisioner has issued or revoked.
 
 import type { Command } from 'commander';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { ListTokensResponse, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { fetchTokens, withTokens } from '../../connection/tokens.js';
-import { printJson } from '../../presentation/json/print.js';
-import { type Column, table } from '../../presentation/text/table.js';
-import { formatRoughSpan } from '../../presentation/text/time.js';
-import { type View, viewOf } from '../../presentation/text/view.js';
-import { abbreviationLength, tokenState } from '../../presentation/tokens.js';
-import type { Terminal } from '../../terminal.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { ListTokensResponse, type TokenSummary } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { fetchTokens, withTokens } from '../../connection/tokens.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { type Column, table } from '../../presentation/text/table.ts';
+import { formatRoughSpan } from '../../presentation/text/time.ts';
+import { type View, viewOf } from '../../presentation/text/view.ts';
+import { abbreviationLength, tokenState } from '../../presentation/tokens.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const columns: readonly Column[] = [
   { title: 'FINGERPRINT', noTruncate: true },

@@ -2,7 +2,7 @@ import { createHash, createPublicKey, generateKeyPairSync, verify, X509Certifica
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 
 const now = new Date('2026-12-01T00:00:00.400Z');
 const nowSeconds = 1_796_083_200;

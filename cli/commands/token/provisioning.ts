@@ -2,18 +2,18 @@
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
 import { type Command, InvalidArgumentError } from 'commander';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { count } from '../../../shared/text.js';
-import { formatUnixTime } from '../../../shared/trust/claims.js';
-import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { rawPublicKey } from '../../../shared/trust/raw-keys.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { UsageError } from '../../command-error.js';
-import { readText } from '../../files/read.js';
-import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../../files/write.js';
-import { readAuthorityPin } from '../../options/authority-hash.js';
-import { wholeNumberParser } from '../../options/parsers.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { count } from '../../../shared/text.ts';
+import { formatUnixTime } from '../../../shared/trust/claims.ts';
+import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.ts';
+import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { rawPublicKey } from '../../../shared/trust/raw-keys.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { UsageError } from '../../command-error.ts';
+import { readText } from '../../files/read.ts';
+import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../../files/write.ts';
+import { readAuthorityPin } from '../../options/authority-hash.ts';
+import { wholeNumberParser } from '../../options/parsers.ts';
 import {
   addPattern,
   assertReadable,
@@ -21,8 +21,8 @@ import {
   parseValidity,
   readSigningKey,
   type Validity,
-} from '../../options/token.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../options/token.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export function addProvisioningCommand(token: Command, terminal: Terminal): void {
   token

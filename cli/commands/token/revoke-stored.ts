@@ -1,15 +1,15 @@
 // Revokes provisioning tokens at the provisioner, which stores the revocations and passes them to discovery.
 
 import { status } from '@grpc/grpc-js';
-import { RevokeTokensResponse } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import { fetchTokens, type TokenConnection, withTokens } from '../../connection/tokens.js';
-import { printJson } from '../../presentation/json/print.js';
-import type { Terminal } from '../../terminal.js';
+import { RevokeTokensResponse } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import { fetchTokens, type TokenConnection, withTokens } from '../../connection/tokens.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /** The provisioner cannot store the revocation, but the file would work. */
 const fileAlternatives = [status.FAILED_PRECONDITION, status.RESOURCE_EXHAUSTED, status.UNIMPLEMENTED];

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, test } from 'vitest';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { SiteKeys } from '../../../test/support/site-keys.js';
-import { encodings } from '../../../test/support/text-encodings.js';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { SiteKeys } from '../../../test/support/site-keys.ts';
+import { encodings } from '../../../test/support/text-encodings.ts';
 
 const site = new SiteKeys();
 let list: string;

@@ -3,17 +3,17 @@
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { emptyRevocationList, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.js';
-import { UsageError } from '../../command-error.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { readTokenFingerprint } from '../../options/token.js';
-import { abbreviationLength } from '../../presentation/tokens.js';
-import { secretsReminder } from '../../site/kubernetes/reminder.js';
-import { enclosingSite } from '../../site/layout.js';
-import { appendToList, readList } from '../../site/revocation-list.js';
-import type { Terminal } from '../../terminal.js';
-import { revokeStored } from './revoke-stored.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { emptyRevocationList, parseRevocationEntry } from '../../../shared/trust/revoked-tokens.ts';
+import { UsageError } from '../../command-error.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { readTokenFingerprint } from '../../options/token.ts';
+import { abbreviationLength } from '../../presentation/tokens.ts';
+import { secretsReminder } from '../../site/kubernetes/reminder.ts';
+import { enclosingSite } from '../../site/layout.ts';
+import { appendToList, readList } from '../../site/revocation-list.ts';
+import type { Terminal } from '../../terminal.ts';
+import { revokeStored } from './revoke-stored.ts';
 
 export function addRevokeCommand(token: Command, terminal: Terminal): void {
   const command = token

@@ -1,34 +1,34 @@
 // The `slipway token verify` command, which applies the same checks as the services.
 
 import { type Command, Option } from 'commander';
-import { systemClock } from '../../../shared/async/clock.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { formatUnixTime, textClaim } from '../../../shared/trust/claims.js';
-import { decodeToken } from '../../../shared/trust/compact-token.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { formatUnixTime, textClaim } from '../../../shared/trust/claims.ts';
+import { decodeToken } from '../../../shared/trust/compact-token.ts';
 import {
   bootPurposes,
   identityProblem,
   verifyProvisioningToken,
-} from '../../../shared/trust/provisioning-token.js';
-import { isRevoked, type TokenNames } from '../../../shared/trust/revoked-tokens.js';
-import { verifyServerToken } from '../../../shared/trust/server-token.js';
-import { isSignedBySeed } from '../../../shared/trust/signed-by-seed.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { VerificationKey } from '../../../shared/trust/verification-key.js';
-import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
-import { CommandError, UsageError } from '../../command-error.js';
+} from '../../../shared/trust/provisioning-token.ts';
+import { isRevoked, type TokenNames } from '../../../shared/trust/revoked-tokens.ts';
+import { verifyServerToken } from '../../../shared/trust/server-token.ts';
+import { isSignedBySeed } from '../../../shared/trust/signed-by-seed.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { VerificationKey } from '../../../shared/trust/verification-key.ts';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
 import {
   addConnectionOptions,
   type ConnectionOptions,
   connectionWords,
   resolveTarget,
-} from '../../connection/options.js';
-import { readText } from '../../files/read.js';
-import { connectedSite } from '../../site/operators.js';
-import { readList } from '../../site/revocation-list.js';
-import { readRevocations, warnOfUnchecked } from '../../site/revocations.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../connection/options.ts';
+import { readText } from '../../files/read.ts';
+import { connectedSite } from '../../site/operators.ts';
+import { readList } from '../../site/revocation-list.ts';
+import { readRevocations, warnOfUnchecked } from '../../site/revocations.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const purposes = ['provisioning', 'server'] as const;
 

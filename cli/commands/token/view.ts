@@ -1,11 +1,11 @@
 // The `slipway token view` command, which prints a token's claims without verifying them.
 
 import type { Command } from 'commander';
-import { type DecodedToken, decodeToken } from '../../../shared/trust/compact-token.js';
-import { readText } from '../../files/read.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import type { Terminal } from '../../terminal.js';
-import { describeToken } from './describe.js';
+import { type DecodedToken, decodeToken } from '../../../shared/trust/compact-token.ts';
+import { readText } from '../../files/read.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import type { Terminal } from '../../terminal.ts';
+import { describeToken } from './describe.ts';
 
 export function addViewCommand(token: Command, terminal: Terminal): void {
   token

@@ -1,10 +1,10 @@
 // The `slipway ui` command.
 
 import { type Command, InvalidArgumentError } from 'commander';
-import { addConnectionOptions } from '../../connection/options.js';
-import type { Terminal } from '../../terminal.js';
-import { parsePort } from '../../ui/port.js';
-import { type ServeOptions, serveDashboard } from '../../ui/serve.js';
+import { addConnectionOptions } from '../../connection/options.ts';
+import type { Terminal } from '../../terminal.ts';
+import { parsePort } from '../../ui/port.ts';
+import { type ServeOptions, serveDashboard } from '../../ui/serve.ts';
 
 const help = `
 Serves the dashboard on 127.0.0.1 until interrupted, and prints its URL. The URL contains a random token:

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { encodings } from '../../../test/support/text-encodings.js';
-import { agentPackagesOf } from './agent-packages.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { encodings } from '../../../test/support/text-encodings.ts';
+import { agentPackagesOf } from './agent-packages.ts';
 
 const hash = 'ab'.repeat(32);
 const file = 'slipway-agent_1.2.3_amd64.deb';

@@ -6,14 +6,14 @@ import {
   type PackageFormat,
   type PackageName,
   parsePackageName,
-} from '../../../shared/agent/package-name.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { decodeText } from '../../../shared/files/text-file.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { type Checksum, parseChecksums } from '../../files/checksum-list.js';
-import type { Terminal } from '../../terminal.js';
-import { describeSource, packageHash, readSource } from './package-hash.js';
+} from '../../../shared/agent/package-name.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { decodeText } from '../../../shared/files/text-file.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { type Checksum, parseChecksums } from '../../files/checksum-list.ts';
+import type { Terminal } from '../../terminal.ts';
+import { describeSource, packageHash, readSource } from './package-hash.ts';
 
 /** A `SHA256SUMS` file that `user-data` reads. @limit commands The command fails. */
 const maxChecksumFileBytes = 2 ** 20;

@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type AgentConfig, loadAgentConfig } from '../../../services/agent/config.js';
-import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
-import { parseConfig, readConfigFile } from '../../../shared/config/config-file.js';
-import { UsageError } from '../../command-error.js';
-import { sitePaths } from '../../site/file-table.js';
-import { systemDirectory } from '../../site/layout.js';
+import { type AgentConfig, loadAgentConfig } from '../../../services/agent/config.ts';
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.ts';
+import { parseConfig, readConfigFile } from '../../../shared/config/config-file.ts';
+import { UsageError } from '../../command-error.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { systemDirectory } from '../../site/layout.ts';
 
 /** The settings' path on the node. */
 export const agentSettingsPath: string = join(systemDirectory, sitePaths.agent);

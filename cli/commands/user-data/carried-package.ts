@@ -3,10 +3,10 @@
 import { createHash } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { join, posix } from 'node:path';
-import { checksumFile, type PackageName } from '../../../shared/agent/package-name.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { readPackageList } from './agent-packages.js';
-import { readSource } from './package-hash.js';
+import { checksumFile, type PackageName } from '../../../shared/agent/package-name.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { readPackageList } from './agent-packages.ts';
+import { readSource } from './package-hash.ts';
 
 export interface CarriedPackage {
   readonly name: PackageName;

@@ -3,30 +3,30 @@
 import { accessSync, chmodSync, constants, existsSync, lstatSync, realpathSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { expandHome } from '../../../shared/files/home.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { formatUnixTime } from '../../../shared/trust/claims.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { expandHome } from '../../../shared/files/home.ts';
+import { readOrEmpty } from '../../../shared/files/text-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { formatUnixTime } from '../../../shared/trust/claims.ts';
 import {
   defaultValiditySeconds,
   type LimitedTokenTerms,
-} from '../../../shared/trust/mint-provisioning-token.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { addConnectionOptions } from '../../connection/options.js';
-import { assertDistinctPaths, writeAtomically } from '../../files/write.js';
-import { userDataNotice } from '../../options/token.js';
-import type { Terminal } from '../../terminal.js';
-import { agentPackagesOf } from './agent-packages.js';
-import { agentSettings, agentSettingsPath } from './agent-settings.js';
-import { type CarriedPackage, defaultPlatform, packageLines, readCarriedPackage } from './carried-package.js';
-import { addUserDataOptions, type Options } from './options.js';
-import { render, type renderers } from './render.js';
-import { readSshKeys } from './ssh-keys.js';
-import { type TokenSource, withTokenSource } from './token-source.js';
+} from '../../../shared/trust/mint-provisioning-token.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { addConnectionOptions } from '../../connection/options.ts';
+import { assertDistinctPaths, writeAtomically } from '../../files/write.ts';
+import { userDataNotice } from '../../options/token.ts';
+import type { Terminal } from '../../terminal.ts';
+import { agentPackagesOf } from './agent-packages.ts';
+import { agentSettings, agentSettingsPath } from './agent-settings.ts';
+import { type CarriedPackage, defaultPlatform, packageLines, readCarriedPackage } from './carried-package.ts';
+import { addUserDataOptions, type Options } from './options.ts';
+import { render, type renderers } from './render.ts';
+import { readSshKeys } from './ssh-keys.ts';
+import { type TokenSource, withTokenSource } from './token-source.ts';
 
 const defaultWaitSeconds = 120;
 

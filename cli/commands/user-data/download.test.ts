@@ -2,9 +2,9 @@ import { createServer, type RequestListener } from 'node:http';
 import https from 'node:https';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
-import { makeCertificate } from '../../../test/support/certificates.js';
-import { listenAnywhere } from '../../../test/support/e2e/listen.js';
-import { download } from './download.js';
+import { makeCertificate } from '../../../test/support/certificates.ts';
+import { listenAnywhere } from '../../../test/support/e2e/listen.ts';
+import { download } from './download.ts';
 
 async function downloadFrom(listener: RequestListener, stallMs?: number): Promise<string> {
   const port = await listenAnywhere(createServer(listener), '127.0.0.1');

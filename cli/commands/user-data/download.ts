@@ -2,9 +2,9 @@
 
 import type { IncomingMessage } from 'node:http';
 import { constants, gunzipSync } from 'node:zlib';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { sendRequest } from '../../../shared/http/request.js';
-import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { sendRequest } from '../../../shared/http/request.ts';
+import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.ts';
 
 /**
  * The seconds without data in a download by `user-data` or by its script.

@@ -1,8 +1,8 @@
 // Defines the inputs from which a node's script is built.
 
-import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
-import type { AgentPackage } from './agent-packages.js';
-import type { CarriedPackage } from './carried-package.js';
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.ts';
+import type { AgentPackage } from './agent-packages.ts';
+import type { CarriedPackage } from './carried-package.ts';
 
 export interface Installation {
   /** Names for the distribution's package manager. */

@@ -1,17 +1,17 @@
 // Defines the flags of `slipway user-data`.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
-import { maxTokenUses } from '../../../shared/trust/provisioning-token.js';
-import { parseSpan, wholeNumberParser } from '../../options/parsers.js';
-import { addPattern, parseEphemeral, parseValidity, type Validity } from '../../options/token.js';
-import { sitePaths } from '../../site/file-table.js';
-import { siteOption } from '../../site/find.js';
-import type { PackageOptions } from './agent-packages.js';
-import { defaultPlatform, type Platform, platforms } from './carried-package.js';
-import { renderers } from './render.js';
-import type { SourceOptions } from './token-source.js';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.ts';
+import { maxTokenUses } from '../../../shared/trust/provisioning-token.ts';
+import { parseSpan, wholeNumberParser } from '../../options/parsers.ts';
+import { addPattern, parseEphemeral, parseValidity, type Validity } from '../../options/token.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { siteOption } from '../../site/find.ts';
+import type { PackageOptions } from './agent-packages.ts';
+import { defaultPlatform, type Platform, platforms } from './carried-package.ts';
+import { renderers } from './render.ts';
+import type { SourceOptions } from './token-source.ts';
 
 export interface Options extends SourceOptions, PackageOptions {
   readonly release?: string;

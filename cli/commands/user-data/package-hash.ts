@@ -2,10 +2,10 @@
 
 import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
-import { checksumFile } from '../../../shared/agent/package-name.js';
-import { messageOf } from '../../../shared/errors.js';
-import { CommandError } from '../../command-error.js';
-import { download } from './download.js';
+import { checksumFile } from '../../../shared/agent/package-name.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { CommandError } from '../../command-error.ts';
+import { download } from './download.ts';
 
 /** A package that `user-data` hashes for `--package-url`. @limit commands The command fails. */
 const maxPackageBytes = 512 * 2 ** 20;

@@ -1,9 +1,9 @@
 // Renders user data as a cloud-config document or a shell script. Both run the same commands on the node.
 
 import { Document, Scalar, visit } from 'yaml';
-import { userDataNotice } from '../../options/token.js';
-import { type Installation, isForServer } from './installation.js';
-import { commands, script } from './script.js';
+import { userDataNotice } from '../../options/token.ts';
+import { type Installation, isForServer } from './installation.ts';
+import { commands, script } from './script.ts';
 
 export const renderers = { 'cloud-config': cloudConfig, shell: script };
 

@@ -4,9 +4,9 @@ import { existsSync, linkSync, mkdirSync, readdirSync, readFileSync, rmSync, wri
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { newMachine } from '../../../test/support/user-data-machine.js';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { newMachine } from '../../../test/support/user-data-machine.ts';
 
 const packages = {
   'slipway-agent_1.2.3_amd64.deb': randomBytes(100_000),

@@ -2,15 +2,15 @@
 
 import { createHash } from 'node:crypto';
 import { join } from 'node:path';
-import type { PackageName } from '../../../shared/agent/package-name.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { sitePaths } from '../../site/file-table.js';
-import { systemDirectory } from '../../site/layout.js';
-import { agentSettingsPath, proxyUrlOf } from './agent-settings.js';
-import { type CarriedPackage, packageMarker } from './carried-package.js';
-import { stallSeconds } from './download.js';
-import { type Installation, isForServer } from './installation.js';
+import type { PackageName } from '../../../shared/agent/package-name.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { systemDirectory } from '../../site/layout.ts';
+import { agentSettingsPath, proxyUrlOf } from './agent-settings.ts';
+import { type CarriedPackage, packageMarker } from './carried-package.ts';
+import { stallSeconds } from './download.ts';
+import { type Installation, isForServer } from './installation.ts';
 
 /** How long the agent may take to start, after its wait for cloud-init. */
 const agentStartSeconds = 15 * 60;

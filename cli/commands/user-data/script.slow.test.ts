@@ -5,10 +5,10 @@ import { createServer, type RequestListener, type ServerResponse } from 'node:ht
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { listenAnywhere } from '../../../test/support/e2e/listen.js';
-import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { newMachine, pathOf } from '../../../test/support/user-data-machine.js';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { listenAnywhere } from '../../../test/support/e2e/listen.ts';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { newMachine, pathOf } from '../../../test/support/user-data-machine.ts';
 
 const sha256 = (content: Buffer) => createHash('sha256').update(content).digest('hex');
 const started = /systemctl restart --no-block slipway-agent.service\n$/;

@@ -2,9 +2,9 @@
 
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
-import { userDataNotice } from '../../options/token.js';
-import { type Installation, isForServer } from './installation.js';
-import { parameters } from './script-parameters.js';
+import { userDataNotice } from '../../options/token.ts';
+import { type Installation, isForServer } from './installation.ts';
+import { parameters } from './script-parameters.ts';
 
 /** A terminal echoes up to 4 KiB before its reader has run the first command. */
 const echoedBytes = 5 * 1024;

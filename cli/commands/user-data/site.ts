@@ -1,11 +1,11 @@
 // Reads the settings of a site that user data needs.
 
-import type { Environment } from '../../../client/contexts.js';
-import { loadProvisionerConfig, type ProvisionerConfig } from '../../../services/provisioner/config.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { UsageError } from '../../command-error.js';
-import { sitePaths } from '../../site/file-table.js';
-import { isOnKubernetes, siteFile } from '../../site/layout.js';
+import type { Environment } from '../../../client/contexts.ts';
+import { loadProvisionerConfig, type ProvisionerConfig } from '../../../services/provisioner/config.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { UsageError } from '../../command-error.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { isOnKubernetes, siteFile } from '../../site/layout.ts';
 
 export interface SiteSettings {
   readonly directory: string;

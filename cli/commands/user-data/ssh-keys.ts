@@ -1,8 +1,8 @@
 // Reads the public keys for --ssh-authorized-key.
 
-import { messageOf } from '../../../shared/errors.js';
-import { readTextFile } from '../../../shared/files/text-file.js';
-import { UsageError } from '../../command-error.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { readTextFile } from '../../../shared/files/text-file.ts';
+import { UsageError } from '../../command-error.ts';
 
 /** A file of SSH keys for `user-data`. @limit commands Exit code 2. */
 const maxKeyFileBytes = 64 * 1024;

@@ -1,22 +1,22 @@
 // Chooses what signs the token of user data: the site's files on this machine, or the provisioner.
 
 import { accessSync, constants } from 'node:fs';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { CommandError, exitCodes, UsageError } from '../../command-error.js';
-import { type ConnectionOptions, resolveTarget } from '../../connection/options.js';
-import { type TokenConnection, withTokens } from '../../connection/tokens.js';
-import { readAuthorityPin } from '../../options/authority-hash.js';
-import { assertReadable, readSigningKey } from '../../options/token.js';
-import { sitePaths } from '../../site/file-table.js';
-import { findSite, type SiteChoice } from '../../site/find.js';
-import { siteFile } from '../../site/layout.js';
-import { connectionTo } from '../../site/own-connection.js';
-import { readReportAddress } from '../../site/settings.js';
-import type { Terminal } from '../../terminal.js';
-import { readSite, type SiteSettings } from './site.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.ts';
+import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { type ConnectionOptions, resolveTarget } from '../../connection/options.ts';
+import { type TokenConnection, withTokens } from '../../connection/tokens.ts';
+import { readAuthorityPin } from '../../options/authority-hash.ts';
+import { assertReadable, readSigningKey } from '../../options/token.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { findSite, type SiteChoice } from '../../site/find.ts';
+import { siteFile } from '../../site/layout.ts';
+import { connectionTo } from '../../site/own-connection.ts';
+import { readReportAddress } from '../../site/settings.ts';
+import type { Terminal } from '../../terminal.ts';
+import { readSite, type SiteSettings } from './site.ts';
 
 export interface SourceOptions extends SiteChoice, ConnectionOptions {
   readonly signingKey?: string;

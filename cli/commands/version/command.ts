@@ -1,13 +1,13 @@
 // The `slipway version` command.
 
 import type { Command } from 'commander';
-import { SettingsError } from '../../../client/settings-error.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { jsonDocument } from '../../presentation/json/print.js';
-import type { Terminal } from '../../terminal.js';
+import { SettingsError } from '../../../client/settings-error.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { jsonDocument } from '../../presentation/json/print.ts';
+import type { Terminal } from '../../terminal.ts';
 
 interface Options extends ConnectionOptions {
   readonly client?: true;

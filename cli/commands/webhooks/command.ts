@@ -5,16 +5,16 @@ import {
   ListWebhooksResponse,
   SkipWebhookEventResponse,
   TestWebhookResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { withWebhooks } from '../../connection/connect.js';
-import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.js';
-import { printJson } from '../../presentation/json/print.js';
-import { formatWireDuration } from '../../presentation/text/time.js';
-import { viewOf } from '../../presentation/text/view.js';
-import type { Terminal } from '../../terminal.js';
-import { skipLine, webhookLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { withWebhooks } from '../../connection/connect.ts';
+import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
+import { printJson } from '../../presentation/json/print.ts';
+import { formatWireDuration } from '../../presentation/text/time.ts';
+import { viewOf } from '../../presentation/text/view.ts';
+import type { Terminal } from '../../terminal.ts';
+import { skipLine, webhookLines } from './lines.ts';
 
 type Options = ConnectionOptions & { readonly json?: true };
 

@@ -4,13 +4,13 @@ import {
   type SkipWebhookEventResponse,
   type Webhook,
   WebhookState,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { StyledText } from '../../presentation/text/style.js';
-import { type Column, table } from '../../presentation/text/table.js';
-import { formatDistance, formatTime, formatWireDuration } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { StyledText } from '../../presentation/text/style.ts';
+import { type Column, table } from '../../presentation/text/table.ts';
+import { formatDistance, formatTime, formatWireDuration } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
 
 const columns: readonly Column[] = [
   { title: 'NAME', noTruncate: true },

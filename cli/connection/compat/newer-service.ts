@@ -2,11 +2,11 @@
 // Remove it when the command stops supporting those provisioners.
 
 import { status } from '@grpc/grpc-js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { CommandError } from '../../command-error.js';
-import type { Terminal } from '../../terminal.js';
-import { type Connection, withProvisioner } from '../connect.js';
-import type { ConnectionOptions } from '../options.js';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type Connection, withProvisioner } from '../connect.ts';
+import type { ConnectionOptions } from '../options.ts';
 
 /** Calls `use` with a connection, and then closes it. */
 export type Connector<Service> = <T>(

@@ -1,8 +1,8 @@
 // Recognises provisioners of 0.6.0 or older, which lack features that the command needs. Remove it when the command stops
 // supporting those provisioners.
 
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 
 /** Names a provisioner that is older than 0.6.0, and therefore stores no changes. */
 export function provisionerWithoutChanges(status: GetStatusResponse): string | undefined {

@@ -1,7 +1,7 @@
 // Builds the configuration files and flags for a stack's processes from one set of options.
 
 import { join } from 'node:path';
-import type { Trust, TrustOptions } from './trust.js';
+import type { Trust, TrustOptions } from './trust.ts';
 
 export interface StackOptions {
   /** Folder for configuration, logs and state. Created if missing. */

@@ -1,6 +1,6 @@
 import { createServer } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from './ports.js';
+import { freePorts } from './ports.ts';
 
 /** Returns the port that is allocated if `port` is the first random candidate. */
 async function portInsteadOf(port: number): Promise<number> {

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { projectRoot } from '../../files/project-root.js';
-import { nodeOptions, type ServiceName, serviceEnvironment } from './programs.js';
+import { projectRoot } from '../../files/project-root.ts';
+import { nodeOptions, type ServiceName, serviceEnvironment } from './programs.ts';
 
 test.each<ServiceName>(['discovery', 'provisioner', 'mock-node'])(
   'launches %s with the same options as its container',

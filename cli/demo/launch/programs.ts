@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../files/project-root.js';
+import { projectRoot } from '../../files/project-root.ts';
 
 /** The services that can be launched. */
 export type ServiceName = 'discovery' | 'provisioner' | 'mock-node';

@@ -4,7 +4,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync, readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { builtFile, entryPoint, nodeOptions, type ServiceName, serviceEnvironment } from './programs.js';
+import { builtFile, entryPoint, nodeOptions, type ServiceName, serviceEnvironment } from './programs.ts';
 
 /** How a process ended: its exit code, or the signal that ended it. */
 export interface Exit {

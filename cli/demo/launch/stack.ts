@@ -14,13 +14,13 @@ import {
   provisionerConfig,
   type StackOptions,
   swarmFlags,
-} from './configuration.js';
-import { freePorts } from './ports.js';
-import type { ServiceName } from './programs.js';
-import { isReady, type Samples, scrape } from './scrape.js';
-import { type Exit, launch, ServiceEndedError, type ServiceProcess } from './service-process.js';
-import { makeTrust, type Trust } from './trust.js';
-import { until } from './until.js';
+} from './configuration.ts';
+import { freePorts } from './ports.ts';
+import type { ServiceName } from './programs.ts';
+import { isReady, type Samples, scrape } from './scrape.ts';
+import { type Exit, launch, ServiceEndedError, type ServiceProcess } from './service-process.ts';
+import { makeTrust, type Trust } from './trust.ts';
+import { until } from './until.ts';
 
 export interface StartOptions {
   /** Default true. */

@@ -4,16 +4,16 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { pinOf } from '../../../shared/trust/ca-pin.js';
+import { pinOf } from '../../../shared/trust/ca-pin.ts';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
-} from '../../../shared/trust/mint-provisioning-token.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { parseSigningKey } from '../../../shared/trust/signing-key.js';
-import { writeAtomically } from '../../files/write.js';
-import { makeDevelopmentCertificates } from '../../site/certs/development.js';
-import { newKeyPair } from '../../site/key-pair.js';
+} from '../../../shared/trust/mint-provisioning-token.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { parseSigningKey } from '../../../shared/trust/signing-key.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { makeDevelopmentCertificates } from '../../site/certs/development.ts';
+import { newKeyPair } from '../../site/key-pair.ts';
 
 /** Paths of the credentials. */
 export interface Trust {

@@ -1,14 +1,14 @@
 // Finds the nodes whose profile does not load, for example because a template has a syntax error. The loader rejects
 // the whole set in that case, so this module loads each profile alone.
 
-import { type ProfileSet, readBounded } from '../../../services/provisioner/offline/profiles.js';
-import { parseConfig } from '../../../shared/config/config-file.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { decodeText, maxFileBytes } from '../../../shared/files/text-file.js';
-import { UsageError } from '../../command-error.js';
-import { profilesFileAt, readCheckout } from '../../site/checkout.js';
-import { type Fleet, nodesOf } from './inputs.js';
+import { type ProfileSet, readBounded } from '../../../services/provisioner/offline/profiles.ts';
+import { parseConfig } from '../../../shared/config/config-file.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { decodeText, maxFileBytes } from '../../../shared/files/text-file.ts';
+import { UsageError } from '../../command-error.ts';
+import { profilesFileAt, readCheckout } from '../../site/checkout.ts';
+import { type Fleet, nodesOf } from './inputs.ts';
 
 type Settings = Readonly<Record<string, unknown>>;
 

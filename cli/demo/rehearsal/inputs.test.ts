@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { type RehearsalOptions, readFleet, readRehearsal } from './inputs.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { type RehearsalOptions, readFleet, readRehearsal } from './inputs.ts';
 
 const terminal = { env: {}, readInput: () => Promise.reject(new Error('there is no input')) };
 const profiles =

@@ -1,6 +1,6 @@
 // Reads the profiles that the demo rehearses, and decides which nodes it starts. It reads no secret.
 
-import { type Machine, managedFactsOf, maxFactsBytes } from '../../../services/mock-node/offline/managed.js';
+import { type Machine, managedFactsOf, maxFactsBytes } from '../../../services/mock-node/offline/managed.ts';
 import {
   type Bundle,
   type Evaluation,
@@ -8,13 +8,13 @@ import {
   ProfileError,
   type ProfileSet,
   RenderError,
-} from '../../../services/provisioner/offline/profiles.js';
-import { labelsField } from '../../../shared/agent/fields.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { UsageError } from '../../command-error.js';
-import { identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.js';
-import { readCheckout } from '../../site/checkout.js';
-import type { Terminal } from '../../terminal.js';
+} from '../../../services/provisioner/offline/profiles.ts';
+import { labelsField } from '../../../shared/agent/fields.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { UsageError } from '../../command-error.ts';
+import { identityOf, type NodeOptions, readNodeValues } from '../../options/node-values.ts';
+import { readCheckout } from '../../site/checkout.ts';
+import type { Terminal } from '../../terminal.ts';
 
 // Each node generates its own keys, and the report has a paragraph for it.
 /** The nodes of `demo --profiles`. @limit commands Exit code 2. */

@@ -1,16 +1,16 @@
 // Formats the report of a rehearsal: each node's delivery or failure, and notes on the rehearsal's limits.
 
 import { posix } from 'node:path';
-import type { ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { servicePaths } from '../../../shared/agent/state/managed-settings.js';
-import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type { DeliveredCredential } from '../../../shared/gen/readable/slipway/provisioner/v1/inspection.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { joinLines } from '../../presentation/text/multiline.js';
-import type { Rehearsal, RehearsedNode } from './inputs.js';
-import { isDeferredByProfile, type NodeResult } from './results.js';
+import type { ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
+import { servicePaths } from '../../../shared/agent/state/managed-settings.ts';
+import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type { DeliveredCredential } from '../../../shared/gen/readable/slipway/provisioner/v1/inspection.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { joinLines } from '../../presentation/text/multiline.ts';
+import type { Rehearsal, RehearsedNode } from './inputs.ts';
+import { isDeferredByProfile, type NodeResult } from './results.ts';
 
 type Confirmed = Extract<NodeResult, { readonly kind: 'CONFIRMED' }>;
 type Item = readonly [label: string, text: string];

@@ -3,13 +3,13 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Client } from '../../../client/index.js';
-import { hooksPath, managedSettingsPath } from '../../../services/mock-node/offline/managed.js';
-import { type ManagedSettings, managedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
-import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type { Delivery } from '../../../shared/gen/readable/slipway/provisioner/v1/inspection.js';
-import type { Stack } from '../launch/stack.js';
-import type { RehearsedNode } from './inputs.js';
+import type { Client } from '../../../client/index.ts';
+import { hooksPath, managedSettingsPath } from '../../../services/mock-node/offline/managed.ts';
+import { type ManagedSettings, managedSettingsSchema } from '../../../shared/agent/state/managed-settings.ts';
+import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type { Delivery } from '../../../shared/gen/readable/slipway/provisioner/v1/inspection.ts';
+import type { Stack } from '../launch/stack.ts';
+import type { RehearsedNode } from './inputs.ts';
 
 export type NodeResult =
   | {

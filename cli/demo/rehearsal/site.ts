@@ -3,11 +3,11 @@
 
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { authoritySettings, createAuthorities } from '../../site/certs/authorities.js';
-import { Stack } from '../launch/stack.js';
-import type { Rehearsal } from './inputs.js';
+import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { authoritySettings, createAuthorities } from '../../site/certs/authorities.ts';
+import { Stack } from '../launch/stack.ts';
+import type { Rehearsal } from './inputs.ts';
 
 const publishTimeoutMs = 300_000;
 

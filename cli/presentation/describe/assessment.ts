@@ -1,6 +1,6 @@
 // Describes an incomplete assessment in a view.
 
-import { counted } from '../../../shared/text.js';
+import { counted } from '../../../shared/text.ts';
 
 /** Returns one note if the response is incomplete, and otherwise none. */
 export function assessmentNotes(

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { failedProfile, failedProfileAdvice } from './attention.js';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { failedProfile, failedProfileAdvice } from './attention.ts';
 
 const undoRevision = '0123456789abcdef';
 

@@ -1,14 +1,14 @@
 // Describes the nodes and rollouts that need an operator, for the commands and the dashboard.
 
-import { isFirstFailureOf } from '../../../shared/attention/change-causes.js';
-import { examples } from '../../../shared/attention/examples.js';
-import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted, joinSentences } from '../../../shared/text.js';
-import { changeName, undoCaution, undoChangeCommand } from './changes.js';
+import { isFirstFailureOf } from '../../../shared/attention/change-causes.ts';
+import { examples } from '../../../shared/attention/examples.ts';
+import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted, joinSentences } from '../../../shared/text.ts';
+import { changeName, undoCaution, undoChangeCommand } from './changes.ts';
 
 export { examples };
 

@@ -1,13 +1,13 @@
 // Describes changes and their results, for the commands and the dashboard.
 
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../text/enum-name.js';
-import type { Style } from '../text/style.js';
-import { shortCommit } from './revisions.js';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../text/enum-name.ts';
+import type { Style } from '../text/style.ts';
+import { shortCommit } from './revisions.ts';
 
 const styles: Partial<Record<ChangeResult, Style>> = {
   [ChangeResult.SUCCEEDED]: 'good',

@@ -1,6 +1,6 @@
 // Explains the counts of provisioning failures in the same way for the commands and the dashboard.
 
-import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 
 /** The reason of a retired node's record. */
 export const retired = 'NODE_RETIRED';

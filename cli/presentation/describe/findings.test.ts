@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { GetFleetHealthResponse, NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { GetFleetHealthResponse, NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   GetHostResponse,
   GetStatusResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { plainView } from '../../../test/support/views.js';
-import { briefColumns, RecordTable } from '../fleet/lines.js';
-import { whyLines } from '../hosts/why.js';
-import { attentionOf } from '../status/attention.js';
-import { statusLines } from '../status/lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { plainView } from '../../../test/support/views.ts';
+import { briefColumns, RecordTable } from '../fleet/lines.ts';
+import { whyLines } from '../hosts/why.ts';
+import { attentionOf } from '../status/attention.ts';
+import { statusLines } from '../status/lines.ts';
 
 const frozen = {
   code: 'FROZEN',

@@ -4,16 +4,16 @@ import {
   type Finding,
   type HealthCounts,
   NodeHealth,
-} from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../text/enum-name.js';
-import { joinLines, printableLines, summariseLines } from '../text/multiline.js';
-import { sentence } from '../text/sentence.js';
-import { colourise, type Style, type StyledText } from '../text/style.js';
-import { formatClock } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../text/enum-name.ts';
+import { joinLines, printableLines, summariseLines } from '../text/multiline.ts';
+import { sentence } from '../text/sentence.ts';
+import { colourise, type Style, type StyledText } from '../text/style.ts';
+import { formatClock } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 /** In the order in which views list them. Only a well node is green. */
 export const healthStyles = {

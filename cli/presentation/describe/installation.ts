@@ -1,20 +1,20 @@
 // Describes a node's condition and credentials in a few words. All results are safe for a terminal.
 
-import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.ts';
 import {
   NodeCondition,
   type NodeCredential,
   type NodeRecord,
   type UpdateStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { isWithdrawn } from '../../../shared/model/causes.js';
-import { describeCredential, isCredentialId } from '../../../shared/model/installation.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { enumName } from '../text/enum-name.js';
-import type { Style } from '../text/style.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { isWithdrawn } from '../../../shared/model/causes.ts';
+import { describeCredential, isCredentialId } from '../../../shared/model/installation.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { enumName } from '../text/enum-name.ts';
+import type { Style } from '../text/style.ts';
 
 const conditions: Partial<Record<NodeCondition, { text: string; style: Style | undefined }>> = {
   [NodeCondition.CURRENT]: { text: 'current', style: undefined },

@@ -1,12 +1,12 @@
 // Names, styles and describes run outcomes.
 
-import type { CancelCause } from '../../../services/provisioner/offline/codes.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../text/enum-name.js';
-import { summariseLines } from '../text/multiline.js';
-import type { Style, StyledText } from '../text/style.js';
-import { describeReason } from './reasons.js';
+import type { CancelCause } from '../../../services/provisioner/offline/codes.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../text/enum-name.ts';
+import { summariseLines } from '../text/multiline.ts';
+import type { Style, StyledText } from '../text/style.ts';
+import { describeReason } from './reasons.ts';
 
 /** Returns, for example, `FAILED UNREACHABLE`. Empty if the run has not ended. */
 export function outcomeName({

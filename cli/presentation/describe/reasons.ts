@@ -1,7 +1,7 @@
 // Describes each failure reason in a few words.
 
-import { fillIn } from '../../../shared/model/advice.js';
-import { findCause, recordFailures } from '../../../shared/model/causes.js';
+import { fillIn } from '../../../shared/model/advice.ts';
+import { findCause, recordFailures } from '../../../shared/model/causes.ts';
 
 /** The reasons that a node record can have. */
 export const recordReasons: readonly string[] = Object.keys(recordFailures);

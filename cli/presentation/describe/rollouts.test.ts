@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { styledChangeResult } from './changes.js';
-import { rolloutResult } from './rollouts.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { styledChangeResult } from './changes.ts';
+import { rolloutResult } from './rollouts.ts';
 
 const finished = { operation: RolloutOperation.UPDATE, state: RolloutState.FINISHED };
 

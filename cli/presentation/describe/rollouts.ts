@@ -1,19 +1,19 @@
 // Names the rolling operations, and the results and totals of rollouts.
 
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   type Rollout,
   type RolloutNode,
   RolloutOperation,
   RolloutResult,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import { enumName } from '../text/enum-name.js';
-import { joinLines } from '../text/multiline.js';
-import { capitalise, sentence } from '../text/sentence.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted } from '../../../shared/text.ts';
+import { enumName } from '../text/enum-name.ts';
+import { joinLines } from '../text/multiline.ts';
+import { capitalise, sentence } from '../text/sentence.ts';
 
 /** By command. `done` completes "N nodes were ...". */
 export const operations = {

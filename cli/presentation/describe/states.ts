@@ -1,8 +1,8 @@
 // Names and styles host states and the steps of a run.
 
-import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { enumName } from '../text/enum-name.js';
-import type { Style, StyledText } from '../text/style.js';
+import { HostState, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { enumName } from '../text/enum-name.ts';
+import type { Style, StyledText } from '../text/style.ts';
 
 /** Returns the lower-case name, such as `backing off`. */
 export function stateName(state: HostState): string {

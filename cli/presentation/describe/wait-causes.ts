@@ -1,6 +1,6 @@
 // Describes wait causes as phrases that follow "waiting for".
 
-import { WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+import { WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 
 const descriptions: Readonly<Record<WaitCause, string>> = {
   [WaitCause.UNSPECIFIED]: 'an unspecified cause',

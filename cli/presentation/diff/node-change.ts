@@ -12,10 +12,10 @@ import {
   type ProfileInput,
   type ProfileSet,
   RenderError,
-} from '../../../services/provisioner/offline/profiles.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import type { NodeDirectory } from '../../../shared/model/node-files.js';
-import { count } from '../../../shared/text.js';
+} from '../../../services/provisioner/offline/profiles.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import type { NodeDirectory } from '../../../shared/model/node-files.ts';
+import { count } from '../../../shared/text.ts';
 
 /** The decision of one profile set for a node. */
 export interface Verdict {

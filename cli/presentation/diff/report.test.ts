@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
-import { loaded, oneProfile } from '../../../test/support/profiles.js';
-import { compareNodes, reportText } from './report.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { loaded, oneProfile } from '../../../test/support/profiles.ts';
+import { compareNodes, reportText } from './report.ts';
 
 const node = (name: string) => ({ identity: name as Identity, inventory: { factsJson: '' }, labels: {} });
 const files = (...list: object[]) => oneProfile(`files: ${JSON.stringify(list)}`);

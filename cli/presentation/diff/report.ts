@@ -2,12 +2,12 @@
 
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { ProfileInput, ProfileSet } from '../../../services/provisioner/offline/profiles.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import { compareNode, type NodeChange, type Verdict } from './node-change.js';
+import type { ProfileInput, ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import { compareNode, type NodeChange, type Verdict } from './node-change.ts';
 
 export type DiffInput = ProfileInput | { readonly identity: string; readonly missingReason: string };
 

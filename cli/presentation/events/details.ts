@@ -12,20 +12,20 @@ import {
   type RunFinished,
   type StepFailed,
   type UpdateStarted,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { credentialName, updateResult } from '../describe/installation.js';
-import { outcomeName } from '../describe/outcomes.js';
-import { shortCommit } from '../describe/revisions.js';
-import { stateName, stepName } from '../describe/states.js';
-import { enumName } from '../text/enum-name.js';
-import { joinLines } from '../text/multiline.js';
-import { formatClock, formatWireDuration } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { credentialName, updateResult } from '../describe/installation.ts';
+import { outcomeName } from '../describe/outcomes.ts';
+import { shortCommit } from '../describe/revisions.ts';
+import { stateName, stepName } from '../describe/states.ts';
+import { enumName } from '../text/enum-name.ts';
+import { joinLines } from '../text/multiline.ts';
+import { formatClock, formatWireDuration } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 /** Returns an empty string for an event type unknown to this version. */
 export function describeEvent({ details, node }: Event, view: View): string {

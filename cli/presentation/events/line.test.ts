@@ -8,15 +8,15 @@ import {
   OperatorAction,
   QueueCause,
   ReleaseCause,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { eventTypesFor } from '../../../shared/model/event-types.js';
-import { sampleProblem } from '../../../test/support/provisioning-events.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { formatPosition, parsePosition } from '../../options/log-position.js';
-import { enumNames } from '../text/enum-name.js';
-import { eventLine, gapLine } from './line.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { eventTypesFor } from '../../../shared/model/event-types.ts';
+import { sampleProblem } from '../../../test/support/provisioning-events.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { formatPosition, parsePosition } from '../../options/log-position.ts';
+import { enumNames } from '../text/enum-name.ts';
+import { eventLine, gapLine } from './line.ts';
 
 type Details = NonNullable<Parameters<typeof Event.create>[0]>['details'];
 

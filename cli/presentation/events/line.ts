@@ -5,17 +5,17 @@ import {
   EventType,
   type Gap,
   GapReason,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { isWithdrawn } from '../../../shared/model/causes.js';
-import { ruleOfEvent } from '../../../shared/model/event-types.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../text/enum-name.js';
-import { colourise, type Style } from '../text/style.js';
-import { formatClock } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { indented, truncate } from '../text/wrap.js';
-import { describeEvent } from './details.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { isWithdrawn } from '../../../shared/model/causes.ts';
+import { ruleOfEvent } from '../../../shared/model/event-types.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../text/enum-name.ts';
+import { colourise, type Style } from '../text/style.ts';
+import { formatClock } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { indented, truncate } from '../text/wrap.ts';
+import { describeEvent } from './details.ts';
 
 /** Column widths are fixed, because lines are printed as they arrive. */
 const typeWidth = 'CONFIRMATION_MISSED'.length;

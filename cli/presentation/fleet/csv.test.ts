@@ -1,8 +1,8 @@
 import { parse } from 'csv-parse/sync';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { csvHeader, csvRows } from './csv.js';
+import { NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { csvHeader, csvRows } from './csv.ts';
 
 const csvOf = (record: Partial<NodeRecord>) => csvHeader + csvRows([{ ...NodeRecord.create(), ...record }]);
 const read = (record: Partial<NodeRecord>) => parse<Record<string, string>>(csvOf(record), { columns: true });

@@ -1,16 +1,16 @@
 // Formats node records as CSV (RFC 4180) that is safe to open in a spreadsheet and to print on a terminal.
 
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   NodeCondition,
   type NodeRecord,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { codesOf } from '../describe/findings.js';
-import { describeFaults } from '../describe/installation.js';
-import { enumName } from '../text/enum-name.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { codesOf } from '../describe/findings.ts';
+import { describeFaults } from '../describe/installation.ts';
+import { enumName } from '../text/enum-name.ts';
 
 type Value = string | number | Date | undefined;
 

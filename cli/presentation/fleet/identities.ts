@@ -1,18 +1,18 @@
 // Formats bindings and pending machines.
 
-import { formatDuration } from '../../../shared/config/durations.js';
-import { Refusal } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { Refusal } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type Binding,
   BindingState,
   type PendingMachine,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { enumName } from '../text/enum-name.js';
-import { type Column, table } from '../text/table.js';
-import { formatClock, formatDistance } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { enumName } from '../text/enum-name.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatClock, formatDistance } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 const bindingColumns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { HealthCounts, NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { HealthCounts, NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   GetFleetTotalsResponse,
   NodeCondition,
   NodeRecord,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { briefColumns, healthLine, RecordTable, totalsLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { briefColumns, healthLine, RecordTable, totalsLines } from './lines.ts';
 
 function linesFor(failed: number): string[] {
   const states = [

@@ -1,26 +1,26 @@
 // Formats the totals and the table of `slipway fleet`.
 
-import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { HealthCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   type GetFleetTotalsResponse,
   type NodeRecord,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { displayAddress } from '../../../shared/model/route.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { reasonsNote, retired } from '../describe/failures.js';
-import { causeOf, codesOf, healthCounts, healthOf, healthStyles, isFreeze } from '../describe/findings.js';
-import { describeFaults, styledCondition } from '../describe/installation.js';
-import { describeReason } from '../describe/reasons.js';
-import { enumName } from '../text/enum-name.js';
-import { colourise, plainText, type Style, type StyledText } from '../text/style.js';
-import { type Column, table } from '../text/table.js';
-import { formatDistance, formatRoughSpan } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { truncate } from '../text/wrap.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { displayAddress } from '../../../shared/model/route.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { reasonsNote, retired } from '../describe/failures.ts';
+import { causeOf, codesOf, healthCounts, healthOf, healthStyles, isFreeze } from '../describe/findings.ts';
+import { describeFaults, styledCondition } from '../describe/installation.ts';
+import { describeReason } from '../describe/reasons.ts';
+import { enumName } from '../text/enum-name.ts';
+import { colourise, plainText, type Style, type StyledText } from '../text/style.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatDistance, formatRoughSpan } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { truncate } from '../text/wrap.ts';
 
 /** No state is green, because a confirmed node can have a problem. */
 const styles: Partial<Record<NodeState, Style>> = {

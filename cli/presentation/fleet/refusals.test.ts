@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { plainView } from '../../../test/support/views.js';
-import { unexplainedRefusals } from './refusals.js';
+import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { plainView } from '../../../test/support/views.ts';
+import { unexplainedRefusals } from './refusals.ts';
 
 const nodeKey = 'SHA256:bbXpuKG6zhzdmnxq256TlqzFBzRl2f6OOg722cYNbU8';
 

@@ -1,18 +1,18 @@
 // Formats refusals for `slipway nodes --refused`, `slipway status` and `slipway why`.
 
-import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import type { Refusal, RefusalSummary } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { proofFailures } from '../../../shared/model/causes.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { sentence } from '../text/sentence.js';
-import type { StyledText } from '../text/style.js';
-import { type Column, table } from '../text/table.js';
-import { formatDistance, formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { indented } from '../text/wrap.js';
+import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import type { Refusal, RefusalSummary } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { proofFailures } from '../../../shared/model/causes.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { sentence } from '../text/sentence.ts';
+import type { StyledText } from '../text/style.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatDistance, formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { indented } from '../text/wrap.ts';
 
 const columns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },

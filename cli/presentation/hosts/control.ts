@@ -1,16 +1,16 @@
 // Formats the one-line results of the commands that act on one node.
 
-import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import type {
   ProvisionHostResponse,
   ReleaseHostResponse,
   ReprovisionHostResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { stateName } from '../describe/states.js';
-import { enumName } from '../text/enum-name.js';
-import { formatWireDuration } from '../text/time.js';
-import { positionOrStep } from './rows.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { stateName } from '../describe/states.ts';
+import { enumName } from '../text/enum-name.ts';
+import { formatWireDuration } from '../text/time.ts';
+import { positionOrStep } from './rows.ts';
 
 /** Shows whether the host is queued or already running. */
 export function provisionLine(identity: string, { host }: ProvisionHostResponse): string {

@@ -1,11 +1,11 @@
 // Formats the facts and the file names of a node's last confirmed configuration.
 
-import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { formatFields } from '../text/fields.js';
-import { colourise } from '../text/style.js';
-import type { View } from '../text/view.js';
-import { truncate } from '../text/wrap.js';
+import type { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { formatFields } from '../text/fields.ts';
+import { colourise } from '../text/style.ts';
+import type { View } from '../text/view.ts';
+import { truncate } from '../text/wrap.ts';
 
 export type Fact = readonly [name: string, value: string];
 

@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   Confirmation,
   GetHostResponse,
   Host,
   WaitCause,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { recordReasons } from '../describe/reasons.js';
-import { enumNames } from '../text/enum-name.js';
-import { hostDetails } from './details.js';
-import { hostRow } from './rows.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { recordReasons } from '../describe/reasons.ts';
+import { enumNames } from '../text/enum-name.ts';
+import { hostDetails } from './details.ts';
+import { hostRow } from './rows.ts';
 
 type Given = NonNullable<Parameters<typeof GetHostResponse.create>[0]>;
 

@@ -1,30 +1,30 @@
 // Formats `slipway host` and `slipway why --verbose`: a node's findings, states, waits, credentials and runs.
 
-import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type GetHostResponse,
   Host,
   WaitCause,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { displayAddress, routeOf } from '../../../shared/model/route.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { findingLines, healthOf, healthStyles } from '../describe/findings.js';
-import { outcomeName } from '../describe/outcomes.js';
-import { styledState } from '../describe/states.js';
-import { describeWaitCause } from '../describe/wait-causes.js';
-import { describeBinding } from '../fleet/identities.js';
-import { styledNodeState } from '../fleet/lines.js';
-import { hostRefusalLines } from '../fleet/refusals.js';
-import { type Field, formatFields } from '../text/fields.js';
-import { joinLines, summariseLines } from '../text/multiline.js';
-import { colourise, plainText, type StyledText } from '../text/style.js';
-import { formatSince, formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { positionOrStep } from './rows.js';
-import { activationFailureLines, describeEarlierRuns, runTable } from './runs.js';
-import { upkeepFields } from './upkeep.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { displayAddress, routeOf } from '../../../shared/model/route.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { findingLines, healthOf, healthStyles } from '../describe/findings.ts';
+import { outcomeName } from '../describe/outcomes.ts';
+import { styledState } from '../describe/states.ts';
+import { describeWaitCause } from '../describe/wait-causes.ts';
+import { describeBinding } from '../fleet/identities.ts';
+import { styledNodeState } from '../fleet/lines.ts';
+import { hostRefusalLines } from '../fleet/refusals.ts';
+import { type Field, formatFields } from '../text/fields.ts';
+import { joinLines, summariseLines } from '../text/multiline.ts';
+import { colourise, plainText, type StyledText } from '../text/style.ts';
+import { formatSince, formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { positionOrStep } from './rows.ts';
+import { activationFailureLines, describeEarlierRuns, runTable } from './runs.ts';
+import { upkeepFields } from './upkeep.ts';
 
 export function hostDetails(response: GetHostResponse, view: View): string[] {
   const { host = Host.create(), record, runs } = response;

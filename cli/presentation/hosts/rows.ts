@@ -1,15 +1,15 @@
 // Formats the table of `slipway hosts`.
 
-import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { Confirmation, type Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { displayAddress } from '../../../shared/model/route.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { describeRunMessage, styledOutcome } from '../describe/outcomes.js';
-import { stepName, styledState } from '../describe/states.js';
-import { type StyledText, withText } from '../text/style.js';
-import { type Column, table } from '../text/table.js';
-import { formatDistance } from '../text/time.js';
-import type { View } from '../text/view.js';
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { Confirmation, type Host } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { displayAddress } from '../../../shared/model/route.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { describeRunMessage, styledOutcome } from '../describe/outcomes.ts';
+import { stepName, styledState } from '../describe/states.ts';
+import { type StyledText, withText } from '../text/style.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatDistance } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 const columns: readonly Column[] = [
   { title: 'IDENTITY', noTruncate: true },

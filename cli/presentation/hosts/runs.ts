@@ -1,20 +1,20 @@
 // Formats a host's recent runs, which are listed newest first.
 
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   Confirmation,
   type GetHostResponse,
   type Run,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { describeRunResult, styledRunStatus } from '../describe/outcomes.js';
-import { stepName } from '../describe/states.js';
-import { printableLines } from '../text/multiline.js';
-import type { StyledText } from '../text/style.js';
-import { type Column, table } from '../text/table.js';
-import { formatClock, formatTime, formatWireDuration } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { indented } from '../text/wrap.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { describeRunResult, styledRunStatus } from '../describe/outcomes.ts';
+import { stepName } from '../describe/states.ts';
+import { printableLines } from '../text/multiline.ts';
+import type { StyledText } from '../text/style.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatClock, formatTime, formatWireDuration } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { indented } from '../text/wrap.ts';
 
 const columns: readonly Column[] = [
   { title: 'STARTED', noTruncate: true },

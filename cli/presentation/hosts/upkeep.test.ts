@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeCondition, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { nodeDetails } from '../../ui/views/node.js';
-import { hostDetails } from './details.js';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.ts';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeCondition, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { nodeDetails } from '../../ui/views/node.ts';
+import { hostDetails } from './details.ts';
 
 const response = GetHostResponse.create({
   host: { identity: 'n1', state: HostState.RELEASED },

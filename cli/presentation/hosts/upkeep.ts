@@ -5,22 +5,22 @@ import {
   type NodeRecord,
   NodeState,
   type UpdateStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { GetHostResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
 import {
   credentialName,
   describeFault,
   editedPaths,
   styledCondition,
   updateResult,
-} from '../describe/installation.js';
-import type { Field } from '../text/fields.js';
-import { joinLines } from '../text/multiline.js';
-import type { StyledText } from '../text/style.js';
-import { formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../describe/installation.ts';
+import type { Field } from '../text/fields.ts';
+import { joinLines } from '../text/multiline.ts';
+import type { StyledText } from '../text/style.ts';
+import { formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 /** Returns the fields that `slipway host` and the dashboard share. */
 export function upkeepFields({ record, binding }: GetHostResponse, view: View): Field[] {

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
-import type { History } from '../describe/attention.js';
-import { whyLines } from './why.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
+import type { History } from '../describe/attention.ts';
+import { whyLines } from './why.ts';
 
 type Given = NonNullable<Parameters<typeof GetHostResponse.create>[0]>;
 

@@ -1,19 +1,19 @@
 // Explains a node in plain words, for `slipway why` and the top of the dashboard's node page.
 
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { type GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { type History, undoAdviceFor } from '../describe/attention.js';
-import { adviceLine, causeOf, healthOf, healthStyles, isFreeze, summaryOf } from '../describe/findings.js';
-import { describeWaitCause } from '../describe/wait-causes.js';
-import { unexplainedRefusals } from '../fleet/refusals.js';
-import { printableLines } from '../text/multiline.js';
-import { sentence } from '../text/sentence.js';
-import { colourise, type StyledText } from '../text/style.js';
-import { formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { indented } from '../text/wrap.js';
-import { hostDetails } from './details.js';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { type GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { type History, undoAdviceFor } from '../describe/attention.ts';
+import { adviceLine, causeOf, healthOf, healthStyles, isFreeze, summaryOf } from '../describe/findings.ts';
+import { describeWaitCause } from '../describe/wait-causes.ts';
+import { unexplainedRefusals } from '../fleet/refusals.ts';
+import { printableLines } from '../text/multiline.ts';
+import { sentence } from '../text/sentence.ts';
+import { colourise, type StyledText } from '../text/style.ts';
+import { formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { indented } from '../text/wrap.ts';
+import { hostDetails } from './details.ts';
 
 /** All text is safe for a terminal. */
 export interface Explanation {

@@ -1,7 +1,7 @@
 // Converts generated message objects to canonical protobuf JSON.
 
 import type { JsonObject } from '@bufbuild/protobuf';
-import { decodeToJson } from '../../../shared/grpc/json.js';
+import { decodeToJson } from '../../../shared/grpc/json.ts';
 
 /** The encoder that ts-proto generates for a message type. */
 export interface MessageCodec<T> {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { Event, GapReason, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { openList } from './list.js';
-import { printJson } from './print.js';
+import { Event, GapReason, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { openList } from './list.ts';
+import { printJson } from './print.ts';
 
 const name = 'slipway.provisioner.v1.ListEventsResponse';
 const logId = '0192f0c0-0000-4000-8000-000000000001';

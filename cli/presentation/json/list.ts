@@ -1,8 +1,8 @@
 // Streams a paginated response as one JSON document, so that long lists need not fit in memory.
 
-import type { Terminal } from '../../terminal.js';
-import type { MessageCodec } from './document.js';
-import { indentation, jsonText } from './print.js';
+import type { Terminal } from '../../terminal.ts';
+import type { MessageCodec } from './document.ts';
+import { indentation, jsonText } from './print.ts';
 
 export interface JsonListPrinter<T> {
   /** Prints the items of a page. The first page also supplies the fields that precede the list. */
@@ -23,7 +23,7 @@ export async function openList<T>(
   list: string,
   { out, drained }: Pick<Terminal, 'out' | 'drained'>,
 ): Promise<JsonListPrinter<T>> {
-  const { toDocument } = await import('./document.js');
+  const { toDocument } = await import('./document.ts');
   let hasStarted = false;
   let isEmpty = true;
   const add = (page: T): Parts => {

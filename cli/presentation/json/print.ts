@@ -1,8 +1,8 @@
 // Prints JSON with terminal control characters escaped. The protobuf JSON converter is loaded on demand.
 
-import { printableJson } from '../../../shared/telemetry/printable.js';
-import type { Terminal } from '../../terminal.js';
-import type { MessageCodec } from './document.js';
+import { printableJson } from '../../../shared/telemetry/printable.ts';
+import type { Terminal } from '../../terminal.ts';
+import type { MessageCodec } from './document.ts';
 
 export const indentation = '  ';
 
@@ -13,7 +13,7 @@ export async function printJson<T>(
   message: T,
   terminal: Pick<Terminal, 'out'>,
 ): Promise<void> {
-  const { toDocument } = await import('./document.js');
+  const { toDocument } = await import('./document.ts');
   terminal.out(jsonDocument(toDocument(name, codec, message)));
 }
 

@@ -1,11 +1,11 @@
 // Puts the text diffs of nodes into the groups of a plan. The plan decides which paths change, and a diff only adds their text.
 
-import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { examples } from '../describe/attention.js';
-import { contentText, type DiffGroup, type DiffReport } from '../diff/report.js';
-import type { GroupDiff } from './lines.js';
+import type { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { examples } from '../describe/attention.ts';
+import { contentText, type DiffGroup, type DiffReport } from '../diff/report.ts';
+import type { GroupDiff } from './lines.ts';
 
 const maxDiffsPerGroup = 10;
 

@@ -1,17 +1,17 @@
 // Groups the nodes of a plan that have the same changes or the same message.
 
-import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   type AttributeReset,
   type NodePlan,
   PlanResult,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { examples } from '../describe/attention.js';
-import { editedPaths } from '../describe/installation.js';
-import { sentence } from '../text/sentence.js';
-import type { Style } from '../text/style.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { examples } from '../describe/attention.ts';
+import { editedPaths } from '../describe/installation.ts';
+import { sentence } from '../text/sentence.ts';
+import type { Style } from '../text/style.ts';
 
 /** A node's result, with lost profiles, frozen nodes and the local edits of unchanged nodes set apart. */
 export type Section = PlanResult | 'MODIFIED' | 'PROFILE_LOST' | 'SECRET_MISSING' | 'FROZEN';

@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   NodePlan,
   PlanEffects,
   PlanNodesResponse,
   PlanResult,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { plainView } from '../../../test/support/views.js';
-import { planView } from '../../ui/views/plan.js';
-import { planLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { plainView } from '../../../test/support/views.ts';
+import { planView } from '../../ui/views/plan.ts';
+import { planLines } from './lines.ts';
 
 const { CHANGED, UNCHANGED, FAILED, UNKNOWN } = PlanResult;
 

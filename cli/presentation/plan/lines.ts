@@ -4,19 +4,19 @@ import {
   type NodePlan,
   type PlanNodesResponse,
   PlanResult,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { pausedAdvice } from '../../../shared/grpc/obstacle.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { joinWords } from '../../../shared/process/shell-words.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { examples } from '../describe/attention.js';
-import { adviceLine, describeFinding } from '../describe/findings.js';
-import { editedPaths } from '../describe/installation.js';
-import { joinLines, printableLines } from '../text/multiline.js';
-import { colourise, type Style } from '../text/style.js';
-import type { View } from '../text/view.js';
-import { indented, wrap } from '../text/wrap.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { pausedAdvice } from '../../../shared/grpc/obstacle.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { joinWords } from '../../../shared/process/shell-words.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { examples } from '../describe/attention.ts';
+import { adviceLine, describeFinding } from '../describe/findings.ts';
+import { editedPaths } from '../describe/installation.ts';
+import { joinLines, printableLines } from '../text/multiline.ts';
+import { colourise, type Style } from '../text/style.ts';
+import type { View } from '../text/view.ts';
+import { indented, wrap } from '../text/wrap.ts';
 import {
   blockedPortWarnings,
   editNotes,
@@ -31,7 +31,7 @@ import {
   type Section,
   sectionOf,
   sections,
-} from './groups.js';
+} from './groups.ts';
 
 export interface PlanLayout {
   /** Lists everything instead of the first items of each list. */

@@ -1,17 +1,17 @@
 import { describe, expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { hostileTitle, plainView } from '../../../test/support/views.js';
-import { CommandError } from '../../command-error.js';
-import { attentionOf, gapsOf, type Lists } from './attention.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { hostileTitle, plainView } from '../../../test/support/views.ts';
+import { CommandError } from '../../command-error.ts';
+import { attentionOf, gapsOf, type Lists } from './attention.ts';
 
 type Status = Parameters<typeof GetStatusResponse.fromPartial>[0];
 

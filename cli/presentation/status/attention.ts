@@ -1,29 +1,29 @@
 // Describes each cause that needs an operator, for `slipway status` and the dashboard.
 
-import { type AttentionCause, findAttention, type SiteReport } from '../../../shared/attention/attention.js';
-import type { ChangeCause, RolloutCause } from '../../../shared/attention/change-causes.js';
-import type { ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import type { ListRolloutsResponse } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted, joinSentences } from '../../../shared/text.js';
-import { CommandError } from '../../command-error.js';
-import { changeEffects, examples, failedChangeAdvice, failedProfile } from '../describe/attention.js';
-import { changeName } from '../describe/changes.js';
-import { isFreeze } from '../describe/findings.js';
-import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.js';
-import { joinLines, printableLines } from '../text/multiline.js';
-import { sentence } from '../text/sentence.js';
-import { formatClock } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { type Extra, listed } from './extras.js';
-import { type Entry, serviceEntry } from './services.js';
+import { type AttentionCause, findAttention, type SiteReport } from '../../../shared/attention/attention.ts';
+import type { ChangeCause, RolloutCause } from '../../../shared/attention/change-causes.ts';
+import type { ListChangesResponse } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { FindingGroup } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import type { ListRolloutsResponse } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import type { ListWebhooksResponse } from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted, joinSentences } from '../../../shared/text.ts';
+import { CommandError } from '../../command-error.ts';
+import { changeEffects, examples, failedChangeAdvice, failedProfile } from '../describe/attention.ts';
+import { changeName } from '../describe/changes.ts';
+import { isFreeze } from '../describe/findings.ts';
+import { isDeliberateStop, rolloutTitle, stopCause, totalsOf } from '../describe/rollouts.ts';
+import { joinLines, printableLines } from '../text/multiline.ts';
+import { sentence } from '../text/sentence.ts';
+import { formatClock } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { type Extra, listed } from './extras.ts';
+import { type Entry, serviceEntry } from './services.ts';
 
 export interface Lists {
   readonly health?: Extra<GetFleetHealthResponse>;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { ClusterStatus, Member, MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { plainView } from '../../../test/support/views.js';
-import { plainText } from '../text/style.js';
-import type { View } from '../text/view.js';
-import { clusterLines, memberTable, problemOf } from './cluster.js';
+import { ClusterStatus, Member, MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { plainView } from '../../../test/support/views.ts';
+import { plainText } from '../text/style.ts';
+import type { View } from '../text/view.ts';
+import { clusterLines, memberTable, problemOf } from './cluster.ts';
 
 const view: View = plainView;
 const status = { ready: true, queued: 12, busyWorkers: 3, workers: 64, runsPerSecond: 1.25 };

@@ -4,13 +4,13 @@ import {
   type ClusterStatus,
   type Member,
   MemberState,
-} from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { colourise, type StyledText } from '../text/style.js';
-import { type Column, table } from '../text/table.js';
-import { formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { colourise, type StyledText } from '../text/style.ts';
+import { type Column, table } from '../text/table.ts';
+import { formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 const states: Readonly<Partial<Record<MemberState, string>>> = {
   [MemberState.ACTIVE]: 'active',

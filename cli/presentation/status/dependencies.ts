@@ -1,7 +1,7 @@
 // Formats the lines of `slipway status` for the provisioner's components and dependencies.
 
-import { expiryWarningMs } from '../../../shared/attention/faults.js';
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { expiryWarningMs } from '../../../shared/attention/faults.ts';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import type {
   BreakerStatus,
   CredentialStatus,
@@ -10,21 +10,21 @@ import type {
   LogStatus,
   ProfilesStatus,
   QueueStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type ListWebhooksResponse,
   WebhookState,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
-import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { changeAuthor, changeName } from '../describe/changes.js';
-import { enumName } from '../text/enum-name.js';
-import { summariseLines } from '../text/multiline.js';
-import type { StyledText } from '../text/style.js';
-import { formatSince, formatTime, formatWireDuration } from '../text/time.js';
-import type { View } from '../text/view.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { noRevisionMessage } from '../../../shared/grpc/obstacle.ts';
+import { shortRevision, withoutSecrets } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { changeAuthor, changeName } from '../describe/changes.ts';
+import { enumName } from '../text/enum-name.ts';
+import { summariseLines } from '../text/multiline.ts';
+import type { StyledText } from '../text/style.ts';
+import { formatSince, formatTime, formatWireDuration } from '../text/time.ts';
+import type { View } from '../text/view.ts';
 
 /** @param change the latest change that has published a revision; it is named instead of that revision */
 export function profilesLines(status: ProfilesStatus | undefined, view: View, change?: Change): StyledText[] {

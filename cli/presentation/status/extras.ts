@@ -1,6 +1,6 @@
 // Defines the result of a call whose failure a view shows, instead of ending the command.
 
-import { CommandError } from '../../command-error.js';
+import { CommandError } from '../../command-error.ts';
 
 /** A response, the call's failure, or undefined if the provisioner is too old to have the RPC. */
 export type Extra<Response> = Response | CommandError | undefined;

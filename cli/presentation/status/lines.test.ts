@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   Rollout,
   RolloutOperation,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.js';
-import { statusLines } from './lines.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
+import { statusLines } from './lines.ts';
 
 const healthy: Parameters<typeof GetStatusResponse.create>[0] = {
   site: 'lab',

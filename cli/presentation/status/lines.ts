@@ -1,11 +1,11 @@
 // Formats `slipway status`, starting with whether the site is well. Problems are also clear without colour.
 
-import { needsOperator } from '../../../shared/attention/change-causes.js';
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import { needsOperator } from '../../../shared/attention/change-causes.ts';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import type {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   type GetStatusResponse,
   type HostCounts,
@@ -13,25 +13,25 @@ import {
   type PauseStatus,
   type Rates,
   WorkerStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { assessmentNotes } from '../describe/assessment.js';
-import { changeEffects } from '../describe/attention.js';
-import { changeName, styledChangeResult } from '../describe/changes.js';
-import { adviceLine, healthCounts } from '../describe/findings.js';
-import { outcomeName } from '../describe/outcomes.js';
-import { describeWaiting, operationOf, rolloutResult, totalsOf } from '../describe/rollouts.js';
-import { totalsLine } from '../fleet/lines.js';
-import { refusalSummaryLines } from '../fleet/refusals.js';
-import { type Field, formatFields } from '../text/fields.js';
-import { colourise, type StyledText } from '../text/style.js';
-import { formatDistance, formatSince, formatTime } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { indented, nonBreakingSpace } from '../text/wrap.js';
-import { attentionOf, describeGroup, describeNote, gapsOf, type Lists } from './attention.js';
-import { clusterLines } from './cluster.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { assessmentNotes } from '../describe/assessment.ts';
+import { changeEffects } from '../describe/attention.ts';
+import { changeName, styledChangeResult } from '../describe/changes.ts';
+import { adviceLine, healthCounts } from '../describe/findings.ts';
+import { outcomeName } from '../describe/outcomes.ts';
+import { describeWaiting, operationOf, rolloutResult, totalsOf } from '../describe/rollouts.ts';
+import { totalsLine } from '../fleet/lines.ts';
+import { refusalSummaryLines } from '../fleet/refusals.ts';
+import { type Field, formatFields } from '../text/fields.ts';
+import { colourise, type StyledText } from '../text/style.ts';
+import { formatDistance, formatSince, formatTime } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { indented, nonBreakingSpace } from '../text/wrap.ts';
+import { attentionOf, describeGroup, describeNote, gapsOf, type Lists } from './attention.ts';
+import { clusterLines } from './cluster.ts';
 import {
   breakerLine,
   credentialLine,
@@ -41,9 +41,9 @@ import {
   profilesLines,
   queueLine,
   webhookLines,
-} from './dependencies.js';
-import { type Extra, listed } from './extras.js';
-import { type Entry, isFirstStep, isHighlighted } from './services.js';
+} from './dependencies.ts';
+import { type Extra, listed } from './extras.ts';
+import { type Entry, isFirstStep, isHighlighted } from './services.ts';
 
 export interface StatusExtras extends Lists {
   /** Shown only with `verbose`. */

@@ -1,24 +1,24 @@
 // Describes the faults of the site's services, with one entry for each.
 
-import type { SiteReport } from '../../../shared/attention/attention.js';
-import type { Fault, FaultKind } from '../../../shared/attention/faults.js';
+import type { SiteReport } from '../../../shared/attention/attention.ts';
+import type { Fault, FaultKind } from '../../../shared/attention/faults.ts';
 import {
   informativeFaults,
   isSevereCause,
   type ServiceCause,
-} from '../../../shared/attention/service-causes.js';
-import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.js';
+} from '../../../shared/attention/service-causes.ts';
+import type { SiteProblem } from '../../../shared/gen/slipway/provisioner/v1/problems.ts';
 import type {
   GetStatusResponse,
   PauseStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { summariseLines } from '../text/multiline.js';
-import { sentence } from '../text/sentence.js';
-import { plainText, type StyledText } from '../text/style.js';
-import { formatSince } from '../text/time.js';
-import type { View } from '../text/view.js';
-import { problemOf, unownedNote } from './cluster.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { summariseLines } from '../text/multiline.ts';
+import { sentence } from '../text/sentence.ts';
+import { plainText, type StyledText } from '../text/style.ts';
+import { formatSince } from '../text/time.ts';
+import type { View } from '../text/view.ts';
+import { problemOf, unownedNote } from './cluster.ts';
 import {
   breakerLine,
   credentialLine,
@@ -28,7 +28,7 @@ import {
   profilesLines,
   queueLine,
   webhookLines,
-} from './dependencies.js';
+} from './dependencies.ts';
 
 /** One cause that needs an operator. All text is safe for a terminal. */
 export interface Entry {

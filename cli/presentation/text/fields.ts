@@ -1,8 +1,8 @@
 // Formats a two-column list of names and values, wrapped to the terminal width.
 
-import { colourise, plainText, type StyledText, withText } from './style.js';
-import type { View } from './view.js';
-import { indented } from './wrap.js';
+import { colourise, plainText, type StyledText, withText } from './style.ts';
+import type { View } from './view.ts';
+import { indented } from './wrap.ts';
 
 /** A name and one or more lines. A field whose lines are all empty is omitted. */
 export type Field = readonly [name: string, lines: StyledText | readonly StyledText[]];

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { joinLines, summariseLines } from './multiline.js';
+import { joinLines, summariseLines } from './multiline.ts';
 
 const traceback =
   'the helper exited with code 1: Traceback:\n  File "a.py", line 7\r\n\r\n    ^^^\nKeyError: rack\n';

@@ -1,6 +1,6 @@
 // Formats multi-line output from nodes and helpers, such as stack traces, with control characters escaped.
 
-import { printable } from '../../../shared/telemetry/printable.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
 
 /** Joins all non-empty lines with ` | `. */
 export function joinLines(text: string): string {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withNodeProgress } from './progress.js';
+import { withNodeProgress } from './progress.ts';
 
 /** Reports 1,000 nodes at each of the times, and then fails. */
 async function outputAt(seconds: readonly number[], total?: number, errColumns?: number) {

@@ -1,7 +1,7 @@
 // Shows a command's progress on standard error: as one line that a terminal redraws, or as occasional lines of a log.
 
-import { counted } from '../../../shared/text.js';
-import type { Terminal } from '../../terminal.js';
+import { counted } from '../../../shared/text.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export type ProgressTerminal = Pick<Terminal, 'err' | 'errColumns' | 'env' | 'now'>;
 

@@ -1,6 +1,6 @@
 // Maps semantic text styles to ANSI colours. All output must also be clear without colour.
 
-import type { View } from './view.js';
+import type { View } from './view.ts';
 
 export type Style = 'good' | 'bad' | 'busy' | 'quiet' | 'title';
 

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { plainView } from '../../../test/support/views.js';
-import { formatFields } from './fields.js';
-import { type Column, table } from './table.js';
-import { nonBreakingSpace, wrap } from './wrap.js';
+import { plainView } from '../../../test/support/views.ts';
+import { formatFields } from './fields.ts';
+import { type Column, table } from './table.ts';
+import { nonBreakingSpace, wrap } from './wrap.ts';
 
 const columns = [
   { title: 'NAME', noTruncate: true },

@@ -8,10 +8,10 @@
 //   alice  viewer  2031-01-01
 //     KEY HASH  9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08
 
-import { type Field, formatFields } from './fields.js';
-import { colourise, plainText, type StyledText, withText } from './style.js';
-import type { View } from './view.js';
-import { indented, truncateWords, wrap } from './wrap.js';
+import { type Field, formatFields } from './fields.ts';
+import { colourise, plainText, type StyledText, withText } from './style.ts';
+import type { View } from './view.ts';
+import { indented, truncateWords, wrap } from './wrap.ts';
 
 export interface Column {
   readonly title: string;

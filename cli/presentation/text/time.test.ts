@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { calendarOf } from './calendar.js';
-import { formatClock, formatDistance, formatSince, formatSpan, formatTime } from './time.js';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { calendarOf } from './calendar.ts';
+import { formatClock, formatDistance, formatSince, formatSpan, formatTime } from './time.ts';
 
 describe('durations', () => {
   test.each([

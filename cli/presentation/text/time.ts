@@ -1,7 +1,7 @@
 // Formats durations and timestamps for display.
 
-import { fromDuration } from '../../../shared/grpc/time.js';
-import type { View } from './view.js';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import type { View } from './view.ts';
 
 type Span = Parameters<typeof fromDuration>[0];
 

@@ -1,7 +1,7 @@
 // The rendering context: current time, terminal width, colour and time zone. Formatters depend on nothing else.
 
-import type { Terminal } from '../../terminal.js';
-import { type Calendar, calendarOf } from './calendar.js';
+import type { Terminal } from '../../terminal.ts';
+import { type Calendar, calendarOf } from './calendar.ts';
 
 export interface View {
   /** Unix milliseconds. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { wrap } from './wrap.js';
+import { wrap } from './wrap.ts';
 
 test('keeps a command on one line if it fits', () => {
   expect(wrap('Then run "slipway update n1".', 24)).toEqual(['Then run', '"slipway update n1".']);

@@ -1,16 +1,16 @@
 // Describes the files that a service needs and cannot read, each with its remedy.
 
 import { constants, existsSync, readdirSync, statSync } from 'node:fs';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { readCompose } from '../compose-file.js';
-import type { Service } from '../file-table.js';
-import { services } from '../file-table.js';
-import { layoutOf, systemDirectory } from '../layout.js';
-import { type UsedFile, usedFiles } from '../used-files.js';
-import type { Permission } from './probe.js';
-import { ServiceAccess } from './service-access.js';
-import { type ServiceUser, serviceUser } from './service-user.js';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { readCompose } from '../compose-file.ts';
+import type { Service } from '../file-table.ts';
+import { services } from '../file-table.ts';
+import { layoutOf, systemDirectory } from '../layout.ts';
+import { type UsedFile, usedFiles } from '../used-files.ts';
+import type { Permission } from './probe.ts';
+import { ServiceAccess } from './service-access.ts';
+import { type ServiceUser, serviceUser } from './service-user.ts';
 
 export interface UnreadableFile {
   /** As in {@link UsedFile}. */

@@ -2,12 +2,12 @@
 
 import { chmodSync, chownSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { type Service, services } from '../file-table.js';
-import { isWithheld, listSecrets, usedFiles } from '../used-files.js';
-import { canActAs, type Permission } from './probe.js';
-import { type NeededFile, ServiceAccess } from './service-access.js';
-import { type ServiceUser, serviceUser } from './service-user.js';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { type Service, services } from '../file-table.ts';
+import { isWithheld, listSecrets, usedFiles } from '../used-files.ts';
+import { canActAs, type Permission } from './probe.ts';
+import { type NeededFile, ServiceAccess } from './service-access.ts';
+import { type ServiceUser, serviceUser } from './service-user.ts';
 
 /** The services that can read each entry, by its path relative to the site. An entry is missing if they are unknown. */
 export type Readers = ReadonlyMap<string, readonly Service[]>;

@@ -3,7 +3,7 @@
 import { spawnSync } from 'node:child_process';
 import { statSync } from 'node:fs';
 import { relative } from 'node:path';
-import type { ServiceUser } from './service-user.js';
+import type { ServiceUser } from './service-user.ts';
 
 export interface Permission {
   /** Absolute, and without symbolic links. */

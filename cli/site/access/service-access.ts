@@ -2,12 +2,12 @@
 
 import { constants, existsSync, realpathSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import type { Service } from '../file-table.js';
-import { layoutOf } from '../layout.js';
-import type { UsedFile } from '../used-files.js';
-import { deniedPermissions, type Permission } from './probe.js';
-import { type ServiceUser, serviceUser } from './service-user.js';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import type { Service } from '../file-table.ts';
+import { layoutOf } from '../layout.ts';
+import type { UsedFile } from '../used-files.ts';
+import { deniedPermissions, type Permission } from './probe.ts';
+import { type ServiceUser, serviceUser } from './service-user.ts';
 
 export type NeededFile = Pick<UsedFile, 'path' | 'isProgram'>;
 

@@ -2,10 +2,10 @@
 
 import { spawnSync } from 'node:child_process';
 import { existsSync, realpathSync } from 'node:fs';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { readCompose } from '../compose-file.js';
-import type { Service } from '../file-table.js';
-import { layoutOf, systemDirectory } from '../layout.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { readCompose } from '../compose-file.ts';
+import type { Service } from '../file-table.ts';
+import { layoutOf, systemDirectory } from '../layout.ts';
 
 export interface ServiceUser {
   /** A name or a number, for messages and for chown. */

@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { generateHybridIdentity, generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { UsageError } from '../../command-error.js';
-import { mixedRecipientsWarning, readIdentities, readRecipients } from './age-keys.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { UsageError } from '../../command-error.ts';
+import { mixedRecipientsWarning, readIdentities, readRecipients } from './age-keys.ts';
 
 const identity = await generateIdentity();
 const otherIdentity = await generateIdentity();

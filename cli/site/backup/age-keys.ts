@@ -1,11 +1,11 @@
 // Reads and validates age recipients and identities. A message never quotes a key, because any of them may be a secret.
 
 import { existsSync } from 'node:fs';
-import { expandHome } from '../../../shared/files/home.js';
-import { count } from '../../../shared/text.js';
-import { UsageError } from '../../command-error.js';
-import { readText } from '../../files/read.js';
-import type { Terminal } from '../../terminal.js';
+import { expandHome } from '../../../shared/files/home.ts';
+import { count } from '../../../shared/text.ts';
+import { UsageError } from '../../command-error.ts';
+import { readText } from '../../files/read.ts';
+import type { Terminal } from '../../terminal.ts';
 
 export interface RecipientOptions {
   readonly recipient?: readonly string[];

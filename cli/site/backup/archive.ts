@@ -4,12 +4,12 @@ import { pipeline } from 'node:stream';
 import { createGzip } from 'node:zlib';
 import { Header, type HeaderData, Pax } from 'tar';
 import * as z from 'zod';
-import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
-import { tryParseJson } from '../../../shared/json.js';
-import type { Spooled } from '../../files/spool.js';
-import { batched, type Chunks, metered } from '../../files/streams.js';
-import { services } from '../file-table.js';
-import { assertWithinLimits, type BackupSize } from './limits.js';
+import type { ReportBytes } from '../../../services/provisioner/offline/restore.ts';
+import { tryParseJson } from '../../../shared/json.ts';
+import type { Spooled } from '../../files/spool.ts';
+import { batched, type Chunks, metered } from '../../files/streams.ts';
+import { services } from '../file-table.ts';
+import { assertWithinLimits, type BackupSize } from './limits.ts';
 
 export const archivePaths = { manifest: 'slipway-backup.json', store: 'store.jsonl', site: 'site' } as const;
 

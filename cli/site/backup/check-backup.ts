@@ -8,16 +8,16 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync, statSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
-import { inspectSite } from '../../../services/provisioner/offline/inspect-site.js';
-import type { ReadSpace } from '../../../services/provisioner/offline/inspected-entries.js';
-import type { Progress } from '../../../services/provisioner/offline/restore.js';
-import { messageOf } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import type { Terminal } from '../../terminal.js';
-import { checkSite, type Fault, type SiteView } from '../checks/check-site.js';
-import { sitePaths } from '../file-table.js';
-import { hostPathOf, siteFile } from '../layout.js';
-import type { SiteContents } from './site-contents.js';
+import { inspectSite } from '../../../services/provisioner/offline/inspect-site.ts';
+import type { ReadSpace } from '../../../services/provisioner/offline/inspected-entries.ts';
+import type { Progress } from '../../../services/provisioner/offline/restore.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import type { Terminal } from '../../terminal.ts';
+import { checkSite, type Fault, type SiteView } from '../checks/check-site.ts';
+import { sitePaths } from '../file-table.ts';
+import { hostPathOf, siteFile } from '../layout.ts';
+import type { SiteContents } from './site-contents.ts';
 
 export interface CheckedBackup {
   readonly site: string;

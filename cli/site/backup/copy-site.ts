@@ -2,17 +2,17 @@
 
 import { createReadStream, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorCode } from '../../../shared/errors.js';
-import { versionOf } from '../../../shared/files/file-version.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import type { Spool, Spooled } from '../../files/spool.js';
-import { findReaders, type Readers } from '../access/grant.js';
-import type { Service } from '../file-table.js';
-import { type ArchiveEntry, archivePaths, type Manifest, sizeOf } from './archive.js';
-import { assertWithinLimits } from './limits.js';
-import { listSite, type SiteContents } from './site-contents.js';
+import { errorCode } from '../../../shared/errors.ts';
+import { versionOf } from '../../../shared/files/file-version.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Spool, Spooled } from '../../files/spool.ts';
+import { findReaders, type Readers } from '../access/grant.ts';
+import type { Service } from '../file-table.ts';
+import { type ArchiveEntry, archivePaths, type Manifest, sizeOf } from './archive.ts';
+import { assertWithinLimits } from './limits.ts';
+import { listSite, type SiteContents } from './site-contents.ts';
 
 export interface SiteCopy {
   readonly contents: SiteContents;

@@ -10,8 +10,8 @@ import {
   identityToRecipient,
 } from 'age-encryption';
 import { expect, test } from 'vitest';
-import type { Chunks } from '../../files/streams.js';
-import { decrypt, encrypt, isEncrypted, isEncryptedBackup } from './encryption.js';
+import type { Chunks } from '../../files/streams.ts';
+import { decrypt, encrypt, isEncrypted, isEncryptedBackup } from './encryption.ts';
 
 const identity = await generateIdentity();
 const recipient = await identityToRecipient(identity);

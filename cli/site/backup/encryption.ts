@@ -1,8 +1,8 @@
 // Encrypts and decrypts a backup's stream in the age format. The library is loaded on first use.
 
 import type { Identity, Stanza } from 'age-encryption';
-import { isArmored, removeArmor } from '../../files/age-armor.js';
-import { type Chunks, peek, toWebStream } from '../../files/streams.js';
+import { isArmored, removeArmor } from '../../files/age-armor.ts';
+import { type Chunks, peek, toWebStream } from '../../files/streams.ts';
 
 const versionLine = 'age-encryption.org/v1\n';
 /**

@@ -2,14 +2,14 @@
 
 import { createPublicKey, hash, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
-import { parsePrivateKey, parseSshAuthority } from '../../../services/provisioner/offline/authorities.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { type CaKind, caKinds, filesOfCa, siteFiles } from '../file-table.js';
-import { hostPathOf, siteFile } from '../layout.js';
-import { readSettings } from '../settings.js';
+import { parsePrivateKey, parseSshAuthority } from '../../../services/provisioner/offline/authorities.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { type CaKind, caKinds, filesOfCa, siteFiles } from '../file-table.ts';
+import { hostPathOf, siteFile } from '../layout.ts';
+import { readSettings } from '../settings.ts';
 
 /** The files with the key of each current CA, and those with any other key. Paths are relative to the site. */
 export type HeldKeys = Readonly<Record<CaKind | 'other', string[]>>;

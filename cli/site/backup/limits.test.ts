@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { assertWithinLimits, limitWarnings } from './limits.js';
+import { assertWithinLimits, limitWarnings } from './limits.ts';
 
 test.each([
   ['files', 520_000, '520000 files'],

@@ -1,6 +1,6 @@
 // Checks the size of a backup against the limits of the archive format.
 
-import { CommandError } from '../../command-error.js';
+import { CommandError } from '../../command-error.ts';
 
 export interface BackupSize {
   readonly files: number;

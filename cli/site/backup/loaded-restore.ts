@@ -3,13 +3,13 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { pendingFiles } from '../../../services/provisioner/offline/restore.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { Terminal } from '../../terminal.js';
-import { siteFile } from '../layout.js';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.ts';
+import { pendingFiles } from '../../../services/provisioner/offline/restore.ts';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { Terminal } from '../../terminal.ts';
+import { siteFile } from '../layout.ts';
 
 /** @param loadedIds the restores that the provisioner has loaded */
 export function removeLoadedRestore(

@@ -4,7 +4,7 @@
 // Friday, and backs it up. After the restore, the operator must repeat the revocations since Monday. The manifest
 // therefore has the time of the store's last entry. Files cannot date a store, because copying changes their times.
 
-import type { Manifest } from './archive.js';
+import type { Manifest } from './archive.ts';
 
 export type OfflineRead = NonNullable<Manifest['offlineRead']>;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Terminal } from '../../terminal.js';
-import { withProgress } from './progress.js';
+import type { Terminal } from '../../terminal.ts';
+import { withProgress } from './progress.ts';
 
 /** Returns the output for a small step, and for one of 20 s with a warning. */
 async function render(errColumns: number | undefined): Promise<string> {

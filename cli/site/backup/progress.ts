@@ -1,9 +1,9 @@
 // Shows the progress of a backup, a restore or an import on standard error, and lets a stop signal cancel one.
 
-import type { Progress, ReportBytes } from '../../../services/provisioner/offline/restore.js';
-import { CommandError } from '../../command-error.js';
-import { ProgressLine } from '../../presentation/text/progress.js';
-import type { Terminal } from '../../terminal.js';
+import type { Progress, ReportBytes } from '../../../services/provisioner/offline/restore.ts';
+import { CommandError } from '../../command-error.ts';
+import { ProgressLine } from '../../presentation/text/progress.ts';
+import type { Terminal } from '../../terminal.ts';
 
 const mebibyte = 2 ** 20;
 /** A smaller step ends too soon to need a line. */

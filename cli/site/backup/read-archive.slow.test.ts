@@ -5,10 +5,10 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { listFiles } from '../restore/move-files.js';
-import { packArchive } from './archive.js';
-import { readArchive } from './read-archive.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { listFiles } from '../restore/move-files.ts';
+import { packArchive } from './archive.ts';
+import { readArchive } from './read-archive.ts';
 
 const contents: Record<string, string> = {
   'store.jsonl': randomBytes(1 << 20).toString('hex'),

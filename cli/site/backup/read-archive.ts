@@ -9,15 +9,15 @@ import { appendFileSync, closeSync, mkdirSync, openSync, readSync, writeFileSync
 import { open } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { EntryData } from 'tar';
-import type { ReportBytes } from '../../../services/provisioner/offline/restore.js';
-import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { readRange } from '../../../shared/files/chunks.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { type Chunks, isGzip, metered } from '../../files/streams.js';
-import { archivePaths, type Manifest, parseManifest } from './archive.js';
-import { DecryptionError, decrypt, isEncrypted, isEncryptedBackup } from './encryption.js';
-import { type ContentSink, readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.js';
+import type { ReportBytes } from '../../../services/provisioner/offline/restore.ts';
+import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { readRange } from '../../../shared/files/chunks.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { type Chunks, isGzip, metered } from '../../files/streams.ts';
+import { archivePaths, type Manifest, parseManifest } from './archive.ts';
+import { DecryptionError, decrypt, isEncrypted, isEncryptedBackup } from './encryption.ts';
+import { type ContentSink, readTar, type TarLimits, type TarSource, type TarVisitor } from './tar-file.ts';
 
 type ListedFile = Manifest['files'][number];
 

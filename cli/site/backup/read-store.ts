@@ -2,38 +2,38 @@
 
 import { existsSync } from 'node:fs';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { assertRestoredSite } from '../../../client/restore-check.js';
-import { SettingsError } from '../../../client/settings-error.js';
-import type { Transport } from '../../../client/transport.js';
-import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import { assertRestoredSite } from '../../../client/restore-check.ts';
+import { SettingsError } from '../../../client/settings-error.ts';
+import type { Transport } from '../../../client/transport.ts';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.ts';
 import {
   exportFromDatabase,
   exportFromDataDir,
   hasStore,
   type SnapshotSink,
-} from '../../../services/provisioner/offline/export.js';
-import type { ReadSpace } from '../../../services/provisioner/offline/inspected-entries.js';
+} from '../../../services/provisioner/offline/export.ts';
+import type { ReadSpace } from '../../../services/provisioner/offline/inspected-entries.ts';
 import {
   type Progress,
   SnapshotParser,
   type SnapshotSummary,
-} from '../../../services/provisioner/offline/restore.js';
-import { messageOf } from '../../../shared/errors.js';
-import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
-import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
-import { toCommandError } from '../../connection/failure.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import type { Spool, Spooled } from '../../files/spool.js';
-import type { Terminal } from '../../terminal.js';
-import { isOnKubernetes, layoutOf, siteFile } from '../layout.js';
-import { connectionTo } from '../own-connection.js';
-import { readSettings } from '../settings.js';
-import { assertWithinLimits } from './limits.js';
-import { storeOf } from './site-store.js';
-import type { StoreExcerpt } from './store-excerpt.js';
+} from '../../../services/provisioner/offline/restore.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.ts';
+import { fromServiceError, RpcError } from '../../../shared/grpc/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import { toCommandError } from '../../connection/failure.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import type { Spool, Spooled } from '../../files/spool.ts';
+import type { Terminal } from '../../terminal.ts';
+import { isOnKubernetes, layoutOf, siteFile } from '../layout.ts';
+import { connectionTo } from '../own-connection.ts';
+import { readSettings } from '../settings.ts';
+import { assertWithinLimits } from './limits.ts';
+import { storeOf } from './site-store.ts';
+import type { StoreExcerpt } from './store-excerpt.ts';
 
 export interface ServedBy {
   readonly connection: ConnectionOptions;

@@ -1,13 +1,13 @@
 // Reports a saved backup to the provisioner, so that it ends the problem BACKUP_OVERDUE.
 
 import { status } from '@grpc/grpc-js';
-import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { CommandError } from '../../command-error.js';
-import { withProvisioner } from '../../connection/connect.js';
-import type { ConnectionOptions } from '../../connection/options.js';
-import type { Terminal } from '../../terminal.js';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { CommandError } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
+import type { ConnectionOptions } from '../../connection/options.ts';
+import type { Terminal } from '../../terminal.ts';
 
 /**
  * Only warns if it fails, because the backup is complete.

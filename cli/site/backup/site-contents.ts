@@ -2,15 +2,15 @@
 
 import { existsSync, lstatSync, readdirSync, readlinkSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
-import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { storeFiles } from '../../../services/provisioner/offline/restore.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { services, siteDirectories, siteFiles } from '../file-table.js';
-import { siteFile, stagingPrefix } from '../layout.js';
-import { readSettings } from '../settings.js';
-import { type UsedFiles, usedFiles } from '../used-files.js';
-import { isArchive } from './read-archive.js';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.ts';
+import { storeFiles } from '../../../services/provisioner/offline/restore.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { services, siteDirectories, siteFiles } from '../file-table.ts';
+import { siteFile, stagingPrefix } from '../layout.ts';
+import { readSettings } from '../settings.ts';
+import { type UsedFiles, usedFiles } from '../used-files.ts';
+import { isArchive } from './read-archive.ts';
 
 /** Paths are relative to the site. */
 export interface SiteContents {

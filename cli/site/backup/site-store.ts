@@ -1,12 +1,12 @@
 // Locates a site's store from its settings.
 
-import { loadStorageConfig } from '../../../services/provisioner/config.js';
-import type { RestoreTarget } from '../../../services/provisioner/offline/restore.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import type { Terminal } from '../../terminal.js';
-import { sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
+import { loadStorageConfig } from '../../../services/provisioner/config.ts';
+import type { RestoreTarget } from '../../../services/provisioner/offline/restore.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import type { Terminal } from '../../terminal.ts';
+import { sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
 
 /** Locates the store as the provisioner would. In a compose site, `dataDir` is the container's. @throws ConfigError */
 export function storeOf(directory: string, { env, err }: Pick<Terminal, 'env' | 'err'>): RestoreTarget {

@@ -1,8 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { createStaging, removeAbandonedStaging } from './staging.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { createStaging, removeAbandonedStaging } from './staging.ts';
 
 test("removes an ended command's directory at once, and an unknown one's when it is idle", () => {
   const parent = temporaryDirectory();

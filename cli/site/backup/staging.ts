@@ -4,10 +4,10 @@ import { hash } from 'node:crypto';
 import { lstatSync, mkdtempSync, readdirSync, readlinkSync, rmSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { errorCode, ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { Terminal } from '../../terminal.js';
-import { stagingPrefix } from '../layout.js';
+import { errorCode, ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { Terminal } from '../../terminal.ts';
+import { stagingPrefix } from '../layout.ts';
 
 const hourMs = 3_600_000;
 /** The time without a write after which a directory is abandoned. A running process may only have reused the ID. */

@@ -5,9 +5,9 @@ import {
   type KeyedRow,
   type ReadSpace,
   toEntry,
-} from '../../../services/provisioner/offline/inspected-entries.js';
-import { LineSplitter } from '../../../shared/files/chunks.js';
-import type { Spool } from '../../files/spool.js';
+} from '../../../services/provisioner/offline/inspected-entries.ts';
+import { LineSplitter } from '../../../shared/files/chunks.ts';
+import type { Spool } from '../../files/spool.ts';
 
 const spaces: readonly string[] = inspectedSpaces;
 

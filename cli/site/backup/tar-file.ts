@@ -2,7 +2,7 @@
 
 import type { Gunzip } from 'node:zlib';
 import { type EntryData, Parser } from 'tar';
-import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.js';
+import { type Chunks, gunzip, isGzip, isTar, peek } from '../../files/streams.ts';
 
 export interface TarSource {
   readonly size: number;

@@ -9,14 +9,14 @@ import {
   type Approvals,
   readApprovalFile,
   sshAuthorityOf,
-} from '../../../services/provisioner/offline/ca-approvals.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { authorityDigest } from '../../../shared/tls/certificate-chain.js';
-import { copyOwner, writeAtomically } from '../../files/write.js';
-import { filesOfCa, sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { type Rotation, readRotations } from './rotation.js';
-import { newCaOf } from './rotation-files.js';
+} from '../../../services/provisioner/offline/ca-approvals.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { authorityDigest } from '../../../shared/tls/certificate-chain.ts';
+import { copyOwner, writeAtomically } from '../../files/write.ts';
+import { filesOfCa, sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { type Rotation, readRotations } from './rotation.ts';
+import { newCaOf } from './rotation-files.ts';
 
 /** The CAs that need an approval. The site CA has statements instead. */
 export const approvedCas = ['node', 'ssh'] as const;

@@ -8,27 +8,27 @@ import {
   parsePrivateKey,
   parseSshAuthority,
   sshPublicKeyOf,
-} from '../../../services/provisioner/offline/authorities.js';
-import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import type { Authority } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
+} from '../../../services/provisioner/offline/authorities.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import type { Authority } from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
 import {
   type CaStatement,
   formatStatements,
   keysOf,
   parseStatements,
   signStatement,
-} from '../../../shared/trust/ca-statement.js';
-import { CommandError } from '../../command-error.js';
-import { type NewFile, writeAtomically } from '../../files/write.js';
-import { createAuthorities } from '../certs/authorities.js';
-import { createSiteAuthority } from '../certs/development.js';
-import type { CaKind } from '../file-table.js';
-import { filesOfCa, sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { nameCas, type Rotation, rotationsDirectory, saveRotation } from './rotation.js';
+} from '../../../shared/trust/ca-statement.ts';
+import { CommandError } from '../../command-error.ts';
+import { type NewFile, writeAtomically } from '../../files/write.ts';
+import { createAuthorities } from '../certs/authorities.ts';
+import { createSiteAuthority } from '../certs/development.ts';
+import type { CaKind } from '../file-table.ts';
+import { filesOfCa, sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { nameCas, type Rotation, rotationsDirectory, saveRotation } from './rotation.ts';
 
 export interface StoredCa {
   readonly keyText: string;

@@ -3,11 +3,11 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { UsageError } from '../../command-error.js';
-import { writeAtomically } from '../../files/write.js';
-import { type CaKind, caKinds, siteDirectories } from '../file-table.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { UsageError } from '../../command-error.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { type CaKind, caKinds, siteDirectories } from '../file-table.ts';
 
 export const rotationSteps = ['add', 'switch', 'drop', 'finish'] as const;
 

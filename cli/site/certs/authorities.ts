@@ -4,11 +4,11 @@ import { generateKeyPairSync, randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { CommandError } from '../../command-error.js';
-import { writeAtomically } from '../../files/write.js';
-import { sitePaths } from '../file-table.js';
-import { lifetimeDays, validity } from './lifetimes.js';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { CommandError } from '../../command-error.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { sitePaths } from '../file-table.ts';
+import { lifetimeDays, validity } from './lifetimes.ts';
 
 /**
  * Writes both CAs to a directory. An existing CA is always kept.

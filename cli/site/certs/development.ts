@@ -3,20 +3,20 @@
 import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
-import { issuedDirectory } from '../../../shared/tls/issued-directory.js';
-import { type PersonRole, type Role, roleUris } from '../../../shared/tls/roles.js';
-import { siteAdminName } from '../../../shared/tls/site-admin.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.ts';
+import { issuedDirectory } from '../../../shared/tls/issued-directory.ts';
+import { type PersonRole, type Role, roleUris } from '../../../shared/tls/roles.ts';
+import { siteAdminName } from '../../../shared/tls/site-admin.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
 import {
   type IssuedCertificate,
   issueCertificate,
   type NewCertificate,
-} from '../../../shared/trust/issue-certificate.js';
-import { CommandError } from '../../command-error.js';
-import { copyOwner, writeAtomically } from '../../files/write.js';
-import { parseHost } from '../hosts.js';
-import { isSite } from '../layout.js';
+} from '../../../shared/trust/issue-certificate.ts';
+import { CommandError } from '../../command-error.ts';
+import { copyOwner, writeAtomically } from '../../files/write.ts';
+import { parseHost } from '../hosts.ts';
+import { isSite } from '../layout.ts';
 import {
   inspectAuthority,
   inspectCertificate,
@@ -25,9 +25,9 @@ import {
   pathsOf,
   readIfExists,
   subjectOf,
-} from './inspect.js';
-import { lifetimeDays, validity } from './lifetimes.js';
-import { isUnchecked, type RevocationLookup } from './revocation-lookup.js';
+} from './inspect.ts';
+import { lifetimeDays, validity } from './lifetimes.ts';
+import { isUnchecked, type RevocationLookup } from './revocation-lookup.ts';
 
 export interface DevelopmentOptions {
   readonly directory: string;

@@ -2,21 +2,21 @@
 
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { join, resolve } from 'node:path';
-import { errorCode, ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
-import { pemCertificates, tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
-import { readCertificate } from '../../../shared/tls/certificate-facts.js';
+import { errorCode, ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.ts';
+import { pemCertificates, tryParseCertificate } from '../../../shared/tls/certificate-chain.ts';
+import { readCertificate } from '../../../shared/tls/certificate-facts.ts';
 import {
   compileRoles,
   defaultRolePatterns,
   type PersonRole,
   personRoles,
-} from '../../../shared/tls/roles.js';
-import type { IssuedCertificate } from '../../../shared/trust/issue-certificate.js';
-import { siteDirectories } from '../file-table.js';
-import { parseHost } from '../hosts.js';
-import { layoutOf, siteFile } from '../layout.js';
-import { newestOf } from './lifetimes.js';
+} from '../../../shared/tls/roles.ts';
+import type { IssuedCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { siteDirectories } from '../file-table.ts';
+import { parseHost } from '../hosts.ts';
+import { layoutOf, siteFile } from '../layout.ts';
+import { newestOf } from './lifetimes.ts';
 
 /** The CA in a folder. All fields are undefined if there is none. */
 export interface ExistingAuthority {

@@ -1,19 +1,19 @@
 // Renews a CA under its existing key, so that pins and issued certificates stay valid.
 
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.js';
-import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
+import { parsePrivateKey } from '../../../services/provisioner/offline/authorities.ts';
+import { isSelfSigned, parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
 import {
   formatStatements,
   keysOf,
   parseStatements,
   signStatement,
-} from '../../../shared/trust/ca-statement.js';
-import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/issue-certificate.js';
-import { writeAtomically } from '../../files/write.js';
-import { matchesKey, readIfExists } from './inspect.js';
-import { isDue, lifetimeDays, newestOf, periodOf, type Renewal, validity } from './lifetimes.js';
+} from '../../../shared/trust/ca-statement.ts';
+import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { matchesKey, readIfExists } from './inspect.ts';
+import { isDue, lifetimeDays, newestOf, periodOf, type Renewal, validity } from './lifetimes.ts';
 
 /**
  * Renews the certificate in the file that matches the key, if it is due and self-signed.

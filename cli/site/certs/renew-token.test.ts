@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { decodeJwt } from 'jose';
 import { expect, test } from 'vitest';
-import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
-import { newCa } from '../../../test/support/ca-statements.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { renewToken } from './renew-token.js';
+import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.ts';
+import { newCa } from '../../../test/support/ca-statements.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { renewToken } from './renew-token.ts';
 
 const nowSeconds = 1_800_000_000;
 const seed = 'ab'.repeat(32);

@@ -1,18 +1,18 @@
 // Signs a site's own provisioning token again, with the same limits and lifetime.
 
 import type { X509Certificate } from 'node:crypto';
-import { type CaPin, pinOf } from '../../../shared/trust/ca-pin.js';
-import { backdatedSeconds } from '../../../shared/trust/claims.js';
-import { decodeToken } from '../../../shared/trust/compact-token.js';
-import { newKsuid } from '../../../shared/trust/ksuid.js';
-import { type ProvisioningClaims, readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
-import { writeAtomically } from '../../files/write.js';
-import { sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { readIfExists } from './inspect.js';
-import { isDue, type Period, type Renewal } from './lifetimes.js';
-import { isUnchecked, type RevocationLookup } from './revocation-lookup.js';
+import { type CaPin, pinOf } from '../../../shared/trust/ca-pin.ts';
+import { backdatedSeconds } from '../../../shared/trust/claims.ts';
+import { decodeToken } from '../../../shared/trust/compact-token.ts';
+import { newKsuid } from '../../../shared/trust/ksuid.ts';
+import { type ProvisioningClaims, readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { readIfExists } from './inspect.ts';
+import { isDue, type Period, type Renewal } from './lifetimes.ts';
+import { isUnchecked, type RevocationLookup } from './revocation-lookup.ts';
 
 type Claims = Readonly<Record<string, unknown>>;
 

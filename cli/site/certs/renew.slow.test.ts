@@ -4,10 +4,10 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { decodeJwt } from 'jose';
 import { describe, expect, test } from 'vitest';
-import { pinOf } from '../../../shared/trust/ca-pin.js';
-import { parseStatements } from '../../../shared/trust/ca-statement.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { siteFile } from '../layout.js';
+import { pinOf } from '../../../shared/trust/ca-pin.ts';
+import { parseStatements } from '../../../shared/trust/ca-statement.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { siteFile } from '../layout.ts';
 
 const inYear = (year: number) => new Date(Date.now() + year * 365 * 86_400_000);
 const members = ['discovery', 'provisioner', 'operator', 'viewer'];

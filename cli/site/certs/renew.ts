@@ -4,15 +4,15 @@
 import { X509Certificate } from 'node:crypto';
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { loadCertificateSettings } from '../../../services/provisioner/config.js';
-import { messageOf } from '../../../shared/errors.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/issue-certificate.js';
-import { writeAtomically } from '../../files/write.js';
-import { siteDirectories, sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { isClientRevoked, makeDevelopmentCertificates, members } from './development.js';
+import { loadCertificateSettings } from '../../../services/provisioner/config.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { type IssuedCertificate, renewCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { siteDirectories, sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { isClientRevoked, makeDevelopmentCertificates, members } from './development.ts';
 import {
   coversHost,
   inspectAuthority,
@@ -20,11 +20,11 @@ import {
   isIssuedBy,
   pathsOf,
   readIfExists,
-} from './inspect.js';
-import { dayMs, isDue, lifetimeDays, periodOf, type Renewal, validity } from './lifetimes.js';
-import { announceRenewal, renewAuthority } from './renew-authority.js';
-import { isTokenRevoked, renewToken } from './renew-token.js';
-import type { RevocationLookup } from './revocation-lookup.js';
+} from './inspect.ts';
+import { dayMs, isDue, lifetimeDays, periodOf, type Renewal, validity } from './lifetimes.ts';
+import { announceRenewal, renewAuthority } from './renew-authority.ts';
+import { isTokenRevoked, renewToken } from './renew-token.ts';
+import type { RevocationLookup } from './revocation-lookup.ts';
 
 export interface RenewOptions {
   /** The directory of the site CA's key. */

@@ -4,7 +4,7 @@
 // source of revocations cannot be read, that takes an explicit flag. For example, "certs renew" on a stopped Compose site
 // renews the services' certificates, but fails for provisioning.jwt, because the store is on a volume.
 
-import { CommandError } from '../../command-error.js';
+import { CommandError } from '../../command-error.ts';
 
 /** A credential was not renewed, because it may be revoked. */
 export class UncheckedError extends CommandError {}

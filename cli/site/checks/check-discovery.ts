@@ -2,15 +2,15 @@
 
 import { existsSync } from 'node:fs';
 import { isAbsolute } from 'node:path';
-import type { DiscoveryConfig } from '../../../services/discovery/config.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
-import { loadTls } from '../../../shared/grpc/server/load-tls.js';
-import { warningsTo } from '../../../shared/process/config-check.js';
-import { openStatementFile } from '../../../shared/tls/ca-statement-file.js';
-import { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
-import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import type { DiscoveryConfig } from '../../../services/discovery/config.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { loadTls } from '../../../shared/grpc/server/load-tls.ts';
+import { warningsTo } from '../../../shared/process/config-check.ts';
+import { openStatementFile } from '../../../shared/tls/ca-statement-file.ts';
+import { RevokedTokens } from '../../../shared/trust/revoked-tokens.ts';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.ts';
 
 /** @throws ConfigError with each problem that would prevent the start */
 export async function checkDiscoveryFiles(

@@ -2,18 +2,18 @@
 // certificates and the token's signing key. It also warns about credentials that expire soon.
 
 import { createPublicKey, type X509Certificate } from 'node:crypto';
-import type { Findings } from '../../../services/provisioner/offline/inspect-site.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { containsAuthority, parseCertificates, servicePath } from '../../../shared/tls/certificate-chain.js';
-import { certificateValidities, expiryWarnings, type Validity } from '../../../shared/tls/expiry.js';
-import { isSameKey } from '../../../shared/trust/same-key.js';
-import { parseSigningKey } from '../../../shared/trust/signing-key.js';
-import { parseVerificationKey } from '../../../shared/trust/verification-key.js';
-import { matchesKey, readIfExists } from '../certs/inspect.js';
-import { readSiteToken } from '../certs/renew-token.js';
-import { sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { readSettings } from '../settings.js';
+import type { Findings } from '../../../services/provisioner/offline/inspect-site.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { containsAuthority, parseCertificates, servicePath } from '../../../shared/tls/certificate-chain.ts';
+import { certificateValidities, expiryWarnings, type Validity } from '../../../shared/tls/expiry.ts';
+import { isSameKey } from '../../../shared/trust/same-key.ts';
+import { parseSigningKey } from '../../../shared/trust/signing-key.ts';
+import { parseVerificationKey } from '../../../shared/trust/verification-key.ts';
+import { matchesKey, readIfExists } from '../certs/inspect.ts';
+import { readSiteToken } from '../certs/renew-token.ts';
+import { sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { readSettings } from '../settings.ts';
 
 const clientPairs = [
   { certificate: sitePaths.operatorCert, key: sitePaths.operatorKey },

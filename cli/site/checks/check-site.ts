@@ -7,23 +7,23 @@
 // CA's key, the operators' keys, provisioning.jwt and cloud-init.yaml may be absent. The checks run no helper.
 
 import { existsSync } from 'node:fs';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadSettingsOnly } from '../../../services/provisioner/config.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadSettingsOnly } from '../../../services/provisioner/config.ts';
 import type {
   Findings,
   InspectionContext,
   Settings,
-} from '../../../services/provisioner/offline/inspect-site.js';
-import type { Progress } from '../../../services/provisioner/offline/restore.js';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import type { Terminal } from '../../terminal.js';
-import { type Service, sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { checkDiscoveryFiles } from './check-discovery.js';
-import { checkKeys } from './check-keys.js';
+} from '../../../services/provisioner/offline/inspect-site.ts';
+import type { Progress } from '../../../services/provisioner/offline/restore.ts';
+import { type Clock, systemClock } from '../../../shared/async/clock.ts';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import type { Terminal } from '../../terminal.ts';
+import { type Service, sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { checkDiscoveryFiles } from './check-discovery.ts';
+import { checkKeys } from './check-keys.ts';
 
 /** The files of a backup, as the checks open them. */
 export interface SiteView {

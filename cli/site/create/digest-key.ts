@@ -1,10 +1,10 @@
 // Decides whether `init` creates the key of the stored secrets. A new key would not decrypt those of an existing site.
 
 import { existsSync } from 'node:fs';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { findKeyFile } from '../secrets-key.js';
-import { isPublishing } from '../settings.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { findKeyFile } from '../secrets-key.ts';
+import { isPublishing } from '../settings.ts';
 
 /**
  * @param site an absolute path

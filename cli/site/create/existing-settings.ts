@@ -1,16 +1,16 @@
 // Reads the settings files that `init --force` edits.
 
 import { existsSync } from 'node:fs';
-import { type ConfigFile, readConfigFile } from '../../../shared/config/config-file.js';
-import { settingsOf } from '../../../shared/config/schema.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { CommandError } from '../../command-error.js';
-import { sitePaths } from '../file-table.js';
-import { type SiteLayout, siteFile } from '../layout.js';
-import { settingsSchemas } from '../settings.js';
-import { SettingsEditor } from '../settings-editor.js';
-import type { Program } from '../settings-file.js';
+import { type ConfigFile, readConfigFile } from '../../../shared/config/config-file.ts';
+import { settingsOf } from '../../../shared/config/schema.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { CommandError } from '../../command-error.ts';
+import { sitePaths } from '../file-table.ts';
+import { type SiteLayout, siteFile } from '../layout.ts';
+import { settingsSchemas } from '../settings.ts';
+import { SettingsEditor } from '../settings-editor.ts';
+import type { Program } from '../settings-file.ts';
 
 export const programs: readonly Program[] = ['discovery', 'provisioner', 'agent'];
 

@@ -2,10 +2,10 @@
 
 import { copyFileSync, existsSync, mkdirSync, mkdtempSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { decodeToken } from '../../../shared/trust/compact-token.js';
-import type { NewFile } from '../../files/write.js';
-import { siteDirectories } from '../file-table.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { decodeToken } from '../../../shared/trust/compact-token.ts';
+import type { NewFile } from '../../files/write.ts';
+import { siteDirectories } from '../file-table.ts';
 
 /**
  * Returns the paths of the copies, which are in a new private directory of the site.

@@ -1,14 +1,14 @@
 // Chooses the settings and starter files for a site, from the options of `slipway init` and the site's existing files.
 
 import { existsSync } from 'node:fs';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { sitePaths } from '../file-table.js';
-import { siteFile } from '../layout.js';
-import { lackingSettings, type RecommendedSetting, recommendedSettings } from '../recommended-settings.js';
-import { type SettingValues, valueAt } from '../settings-editor.js';
-import type { ExistingSettings } from './existing-settings.js';
-import { hasUnlimitedToken, isStarterHelper, runsStarterHelper } from './starter-files.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { sitePaths } from '../file-table.ts';
+import { siteFile } from '../layout.ts';
+import { lackingSettings, type RecommendedSetting, recommendedSettings } from '../recommended-settings.ts';
+import { type SettingValues, valueAt } from '../settings-editor.ts';
+import type { ExistingSettings } from './existing-settings.ts';
+import { hasUnlimitedToken, isStarterHelper, runsStarterHelper } from './starter-files.ts';
 
 export interface PresetOptions {
   /** Gives the site the recommended settings, and takes away the unlimited token and the starter helper. */

@@ -1,22 +1,22 @@
 // Builds a site's settings files. An existing file is edited, so it keeps every setting that `init` does not write.
 
 import { join } from 'node:path';
-import { ignoredChoriaKeys } from '../../../services/provisioner/config.js';
-import { parseConfig } from '../../../shared/config/config-file.js';
-import { loadConfig } from '../../../shared/config/load.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { CommandError } from '../../command-error.js';
-import { sitePaths } from '../file-table.js';
-import { placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
-import type { SiteNetwork } from '../network.js';
-import { type RecommendedSetting, recommendedSettings } from '../recommended-settings.js';
-import type { Runtime } from '../runtime/runtime.js';
-import { settingsSchemas } from '../settings.js';
-import { type SettingChange, SettingsEditor, valueAt } from '../settings-editor.js';
-import { type Program, SettingsFile } from '../settings-file.js';
-import type { ExistingFile } from './existing-settings.js';
-import type { Preset } from './preset.js';
-import { agentYaml, discoveryYaml, provisionerYaml } from './templates.js';
+import { ignoredChoriaKeys } from '../../../services/provisioner/config.ts';
+import { parseConfig } from '../../../shared/config/config-file.ts';
+import { loadConfig } from '../../../shared/config/load.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { CommandError } from '../../command-error.ts';
+import { sitePaths } from '../file-table.ts';
+import { placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.ts';
+import type { SiteNetwork } from '../network.ts';
+import { type RecommendedSetting, recommendedSettings } from '../recommended-settings.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { settingsSchemas } from '../settings.ts';
+import { type SettingChange, SettingsEditor, valueAt } from '../settings-editor.ts';
+import { type Program, SettingsFile } from '../settings-file.ts';
+import type { ExistingFile } from './existing-settings.ts';
+import type { Preset } from './preset.ts';
+import { agentYaml, discoveryYaml, provisionerYaml } from './templates.ts';
 
 export interface SettingsPlan {
   /** An absolute path. */

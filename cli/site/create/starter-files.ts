@@ -3,14 +3,14 @@
 
 import { existsSync } from 'node:fs';
 import { basename } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { splitWords } from '../../../shared/process/shell-words.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { sitePaths } from '../file-table.js';
-import { hostPathOf, siteFile } from '../layout.js';
-import type { ExistingSettings } from './existing-settings.js';
-import { helperScript } from './templates.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { splitWords } from '../../../shared/process/shell-words.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { sitePaths } from '../file-table.ts';
+import { hostPathOf, siteFile } from '../layout.ts';
+import type { ExistingSettings } from './existing-settings.ts';
+import { helperScript } from './templates.ts';
 
 /** Returns true if an existing site has the unlimited token, or has lost it while its settings still name it. */
 export function hasUnlimitedToken(site: string, { provisioner, agent }: ExistingSettings): boolean {

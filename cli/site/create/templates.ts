@@ -1,10 +1,10 @@
 // Contents of the configuration files, starter helper and cloud-init user data that `slipway init` writes.
 
 import { join } from 'node:path';
-import { formatHostPort } from '../../../shared/net/addresses.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { sitePaths } from '../file-table.js';
-import { ports, type SiteNetwork } from '../network.js';
+import { formatHostPort } from '../../../shared/net/addresses.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { sitePaths } from '../file-table.ts';
+import { ports, type SiteNetwork } from '../network.ts';
 
 /**
  * Returns discovery.yaml.

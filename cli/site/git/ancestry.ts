@@ -1,6 +1,6 @@
 // Determines the order of two commits from the history of a clone.
 
-import type { Git } from './run.js';
+import type { Git } from './run.ts';
 
 /**
  * The order of a clone's commit relative to another one. UNKNOWN means that a complete clone lacks the other commit, and

@@ -1,11 +1,11 @@
 import { chmodSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { slipway } from '../../../test/support/fakes/fake-terminal.js';
-import { gitEnv, Repository } from '../../../test/support/git-repository.js';
-import { oneProfile } from '../../../test/support/profiles.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { readCheckedCheckout } from './checked-checkout.js';
+import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
+import { gitEnv, Repository } from '../../../test/support/git-repository.ts';
+import { oneProfile } from '../../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { readCheckedCheckout } from './checked-checkout.ts';
 
 const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 200000\n`;
 const withoutGit = { ...gitEnv, PATH: '/nonexistent' };

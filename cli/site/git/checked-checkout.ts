@@ -2,13 +2,13 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { ConfigError } from '../../../shared/config-error.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { type Checkout, type RequestedFile, readCheckout } from '../checkout.js';
-import { lfsDigestOf } from './lfs.js';
-import { followLinks } from './links.js';
-import { Git, GitError } from './run.js';
-import { type Finding, inspectWorkTree, type WorkFile } from './work-tree.js';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { type Checkout, type RequestedFile, readCheckout } from '../checkout.ts';
+import { lfsDigestOf } from './lfs.ts';
+import { followLinks } from './links.ts';
+import { Git, GitError } from './run.ts';
+import { type Finding, inspectWorkTree, type WorkFile } from './work-tree.ts';
 
 export interface CheckedCheckout extends Checkout {
   /** HEAD's hash, with `-dirty` if a file differs from it or is not tracked. Empty if git names no commit. */

@@ -1,7 +1,7 @@
 // Reads the subject and the author of a commit.
 
-import { clip } from '../../../shared/text.js';
-import { type Git, GitError } from './run.js';
+import { clip } from '../../../shared/text.ts';
+import { type Git, GitError } from './run.ts';
 
 /** The texts can contain control characters. */
 export interface CommitDescription {

@@ -2,9 +2,9 @@
 
 import { lstatSync, readFileSync, readlinkSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import type { WorkFile } from './work-tree.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import type { WorkFile } from './work-tree.ts';
 
 /** The limits of Linux. */
 const maxLinks = 40;

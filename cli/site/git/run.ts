@@ -2,8 +2,8 @@
 
 import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { clip } from '../../../shared/text.js';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { clip } from '../../../shared/text.ts';
 
 /** One call of git by a command such as `profiles diff`. @limit profiles The command fails. */
 const timeoutMs = 60_000;

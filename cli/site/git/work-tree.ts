@@ -3,9 +3,9 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isStrayName } from '../../../services/provisioner/offline/profiles.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { type Git, GitError } from './run.js';
+import { isStrayName } from '../../../services/provisioner/offline/profiles.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { type Git, GitError } from './run.ts';
 
 export interface WorkFile {
   /**

@@ -1,11 +1,11 @@
 // Formats the commands that an operator runs for a site on Kubernetes.
 
 import { join } from 'node:path';
-import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { pendingFiles } from '../../../services/provisioner/offline/restore.js';
-import { joinWords, quoteWord } from '../../../shared/process/shell-words.js';
-import { projectRoot } from '../../files/project-root.js';
-import { sitePaths } from '../file-table.js';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.ts';
+import { pendingFiles } from '../../../services/provisioner/offline/restore.ts';
+import { joinWords, quoteWord } from '../../../shared/process/shell-words.ts';
+import { projectRoot } from '../../files/project-root.ts';
+import { sitePaths } from '../file-table.ts';
 
 export const applySecrets = 'slipway kubernetes secrets | kubectl apply --server-side -f -';
 

@@ -3,12 +3,12 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { keyIdOf } from '../../../services/provisioner/offline/secrets-key.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { writeAtomically } from '../../files/write.js';
-import { sitePaths } from '../file-table.js';
-import { findKeyFile } from '../secrets-key.js';
+import { keyIdOf } from '../../../services/provisioner/offline/secrets-key.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { sitePaths } from '../file-table.ts';
+import { findKeyFile } from '../secrets-key.ts';
 
 const label = 'digest_key_file:';
 const recordPattern = new RegExp(`^${label} (\\w+)\\s*`, 'm');

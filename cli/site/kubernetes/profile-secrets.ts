@@ -4,12 +4,12 @@ import { createHash } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { readConfigFile } from '../../../shared/config/config-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { CommandError } from '../../command-error.js';
-import { sitePaths } from '../file-table.js';
-import { readSettings } from '../settings.js';
-import { SecretContent } from './secret-content.js';
+import { readConfigFile } from '../../../shared/config/config-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { CommandError } from '../../command-error.ts';
+import { sitePaths } from '../file-table.ts';
+import { readSettings } from '../settings.ts';
+import { SecretContent } from './secret-content.ts';
 
 const valuesSchema = z.object({ provisioner: z.object({ secretDirectories: z.array(z.string()) }) });
 const valueName = `provisioner.secretDirectories in ${sitePaths.helmValues}`;

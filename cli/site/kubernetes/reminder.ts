@@ -1,6 +1,6 @@
 // Reminds the operator that pods do not read the site's directory.
 
-import { isOnKubernetes } from '../layout.js';
+import { isOnKubernetes } from '../layout.ts';
 
 /** Returns a line for a command that has changed the site's files, or none if the site is not on Kubernetes. */
 export function secretsReminder(site: string | undefined): string[] {

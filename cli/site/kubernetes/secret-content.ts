@@ -2,12 +2,12 @@
 
 import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { parseAccessFile } from '../../connection/access-file.js';
-import { siteDirectories, siteFiles } from '../file-table.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { parseAccessFile } from '../../connection/access-file.ts';
+import { siteDirectories, siteFiles } from '../file-table.ts';
 
 /**
  * A Kubernetes Secret, with its files' names. There is one for each service, one for `secrets_dir`, and one for each

@@ -3,15 +3,15 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, join, relative, resolve } from 'node:path';
 import { stringify } from 'yaml';
-import { readConfigFile } from '../../../shared/config/config-file.js';
-import { resolvePaths } from '../../../shared/config/paths.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { type Service, siteFiles, sitePaths } from '../file-table.js';
-import { systemDirectory } from '../layout.js';
-import { settingsSchemas } from '../settings.js';
-import { SettingsFile } from '../settings-file.js';
-import { SecretContent } from './secret-content.js';
+import { readConfigFile } from '../../../shared/config/config-file.ts';
+import { resolvePaths } from '../../../shared/config/paths.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { type Service, siteFiles, sitePaths } from '../file-table.ts';
+import { systemDirectory } from '../layout.ts';
+import { settingsSchemas } from '../settings.ts';
+import { SettingsFile } from '../settings-file.ts';
+import { SecretContent } from './secret-content.ts';
 
 /** A pod does not use these paths. */
 const unusedSettings = ['data_dir', 'logfile', 'profiles'];

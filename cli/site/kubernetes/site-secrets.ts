@@ -2,14 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadSettingsOnly, pendingRestoreFolder } from '../../../services/provisioner/config.js';
-import { CommandError } from '../../command-error.js';
-import { sitePaths } from '../file-table.js';
-import { isOnKubernetes } from '../layout.js';
-import { profileSecrets } from './profile-secrets.js';
-import { SecretContent } from './secret-content.js';
-import { serviceSecret } from './service-secret.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadSettingsOnly, pendingRestoreFolder } from '../../../services/provisioner/config.ts';
+import { CommandError } from '../../command-error.ts';
+import { sitePaths } from '../file-table.ts';
+import { isOnKubernetes } from '../layout.ts';
+import { profileSecrets } from './profile-secrets.ts';
+import { SecretContent } from './secret-content.ts';
+import { serviceSecret } from './service-secret.ts';
 
 const dashboardFiles = [
   sitePaths.siteCa,

@@ -6,18 +6,18 @@ import { dirname, join, resolve } from 'node:path';
 import {
   inspectRestore,
   type RestoreInspection,
-} from '../../../services/provisioner/offline/inspect-restore.js';
-import type { InspectionContext, Settings } from '../../../services/provisioner/offline/inspect-site.js';
-import { type Progress, pendingFiles } from '../../../services/provisioner/offline/restore.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { CommandError } from '../../command-error.js';
-import type { Terminal } from '../../terminal.js';
-import { archivePaths, type Manifest } from '../backup/archive.js';
-import { type Decryption, readArchive } from '../backup/read-archive.js';
-import { createStaging, removeAbandonedStaging } from '../backup/staging.js';
-import { type CheckResult, checkSite, type SiteView } from '../checks/check-site.js';
-import { sitePaths } from '../file-table.js';
-import { isSite, layoutOf, systemDirectory } from '../layout.js';
+} from '../../../services/provisioner/offline/inspect-restore.ts';
+import type { InspectionContext, Settings } from '../../../services/provisioner/offline/inspect-site.ts';
+import { type Progress, pendingFiles } from '../../../services/provisioner/offline/restore.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Terminal } from '../../terminal.ts';
+import { archivePaths, type Manifest } from '../backup/archive.ts';
+import { type Decryption, readArchive } from '../backup/read-archive.ts';
+import { createStaging, removeAbandonedStaging } from '../backup/staging.ts';
+import { type CheckResult, checkSite, type SiteView } from '../checks/check-site.ts';
+import { sitePaths } from '../file-table.ts';
+import { isSite, layoutOf, systemDirectory } from '../layout.ts';
 
 interface ProvisionerFacts extends RestoreInspection {
   /** The `site` setting. */

@@ -12,8 +12,8 @@ import {
   statSync,
 } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { syncFolder } from '../../../shared/files/replace-file.js';
-import { copyOwner } from '../../files/write.js';
+import { syncFolder } from '../../../shared/files/replace-file.ts';
+import { copyOwner } from '../../files/write.ts';
 
 /** A file system commits concurrent syncs together. */
 const maxConcurrentSyncs = 64;

@@ -2,11 +2,11 @@
 
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import type { Progress } from '../../../services/provisioner/offline/restore.js';
-import { fitOfKey } from '../../../services/provisioner/offline/secrets-key.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { archivePaths } from '../backup/archive.js';
-import { findKeyFile } from '../secrets-key.js';
+import type { Progress } from '../../../services/provisioner/offline/restore.ts';
+import { fitOfKey } from '../../../services/provisioner/offline/secrets-key.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { archivePaths } from '../backup/archive.ts';
+import { findKeyFile } from '../secrets-key.ts';
 
 export interface KeyChoice {
   readonly site: string;

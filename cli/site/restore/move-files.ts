@@ -2,7 +2,7 @@
 
 import { chmodSync, existsSync, mkdirSync, readdirSync, renameSync, statSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
-import { CommandError } from '../../command-error.js';
+import { CommandError } from '../../command-error.ts';
 
 /** Maps a file's old path in the site to its new one. */
 export type Place = (file: string) => string;

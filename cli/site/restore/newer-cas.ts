@@ -3,18 +3,18 @@
 
 import { copyFileSync, existsSync, mkdirSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { keysOf, wouldAccept } from '../../../shared/trust/ca-statement.js';
-import { recoverApprovals } from '../ca/approvals.js';
-import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.js';
-import { statementsOf } from '../ca/rotation-files.js';
-import { assertReissuable, reissueSiteCredentials } from '../certs/renew.js';
-import type { RevocationLookup } from '../certs/revocation-lookup.js';
-import type { SiteFile } from '../file-table.js';
-import { type CaKind, caKinds, filesOfCa, siteFiles, sitePaths } from '../file-table.js';
-import { layoutOf, placeOf, siteFile } from '../layout.js';
-import { certificatesIn } from '../operators.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { keysOf, wouldAccept } from '../../../shared/trust/ca-statement.ts';
+import { recoverApprovals } from '../ca/approvals.ts';
+import { type Rotation, readRotations, rotationSteps, rotationsDirectory } from '../ca/rotation.ts';
+import { statementsOf } from '../ca/rotation-files.ts';
+import { assertReissuable, reissueSiteCredentials } from '../certs/renew.ts';
+import type { RevocationLookup } from '../certs/revocation-lookup.ts';
+import type { SiteFile } from '../file-table.ts';
+import { type CaKind, caKinds, filesOfCa, siteFiles, sitePaths } from '../file-table.ts';
+import { layoutOf, placeOf, siteFile } from '../layout.ts';
+import { certificatesIn } from '../operators.ts';
 
 export interface NewerCas {
   readonly kinds: readonly CaKind[];

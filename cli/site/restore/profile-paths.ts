@@ -3,10 +3,10 @@
 import { writeFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { isScalar, parseDocument, visit } from 'yaml';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { readSettingPaths } from '../settings.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { readSettingPaths } from '../settings.ts';
 
 const pathKeys = ['data', 'secrets_dir', 'template', 'source'];
 

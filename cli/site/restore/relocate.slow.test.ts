@@ -10,13 +10,13 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { loadDiscoveryConfig } from '../../../services/discovery/config.js';
-import { loadProvisionerConfig } from '../../../services/provisioner/config.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { siteFile } from '../layout.js';
-import { adoptProject } from '../runtime/compose-project.js';
-import { relocateSite } from './relocate.js';
+import { loadDiscoveryConfig } from '../../../services/discovery/config.ts';
+import { loadProvisionerConfig } from '../../../services/provisioner/config.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { siteFile } from '../layout.ts';
+import { adoptProject } from '../runtime/compose-project.ts';
+import { relocateSite } from './relocate.ts';
 
 const provisionerOf = (site: string) =>
   loadProvisionerConfig({ file: siteFile(site, 'provisioner.yaml'), env: {} }).config;

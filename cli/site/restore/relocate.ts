@@ -10,18 +10,18 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { join, relative } from 'node:path';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { type PublishedPorts, readPublishedPorts } from '../compose-file.js';
-import { type Service, services, siteFiles, sitePaths } from '../file-table.js';
-import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.js';
-import { ports } from '../network.js';
-import { composeYaml } from '../runtime/compose.js';
-import type { Runtime } from '../runtime/runtime.js';
-import { type Program, SettingsFile } from '../settings-file.js';
-import { isWithheld, usedFiles } from '../used-files.js';
-import { listFiles, moveFiles, type Place, setAside } from './move-files.js';
-import { moveProfiles } from './profile-paths.js';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { type PublishedPorts, readPublishedPorts } from '../compose-file.ts';
+import { type Service, services, siteFiles, sitePaths } from '../file-table.ts';
+import { layoutOf, mounts, placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.ts';
+import { ports } from '../network.ts';
+import { composeYaml } from '../runtime/compose.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { type Program, SettingsFile } from '../settings-file.ts';
+import { isWithheld, usedFiles } from '../used-files.ts';
+import { listFiles, moveFiles, type Place, setAside } from './move-files.ts';
+import { moveProfiles } from './profile-paths.ts';
 
 export interface Relocation {
   /** The site's old and new absolute paths. */

@@ -9,7 +9,7 @@ import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseDocument } from 'yaml';
-import { pendingRestoreFolder } from '../../../services/provisioner/config.js';
+import { pendingRestoreFolder } from '../../../services/provisioner/config.ts';
 import {
   addRestoreId,
   loadPendingRestore,
@@ -21,37 +21,37 @@ import {
   type RestoreTarget,
   readUrlFile,
   SnapshotFile,
-} from '../../../services/provisioner/offline/restore.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import type { Terminal } from '../../terminal.js';
-import type { Readers } from '../access/grant.js';
-import { archivePaths, type Manifest } from '../backup/archive.js';
-import { type Decryption, readArchive } from '../backup/read-archive.js';
-import { storeOf } from '../backup/site-store.js';
-import { createStaging } from '../backup/staging.js';
-import { type Service, services, siteDirectories, sitePaths } from '../file-table.js';
-import { recordKey } from '../kubernetes/key-record.js';
-import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.js';
-import { type AssumeOption, siteRevocations } from '../revocations.js';
-import { adoptProject } from '../runtime/compose-project.js';
-import { createKubernetesFiles } from '../runtime/kubernetes.js';
-import type { Runtime } from '../runtime/runtime.js';
-import { isPublishing } from '../settings.js';
-import { FileSwap } from './file-swap.js';
-import { keepSecretsKey } from './keep-secrets-key.js';
-import { keepNewerCas, type NewerCas } from './newer-cas.js';
-import { relocateSite } from './relocate.js';
+} from '../../../services/provisioner/offline/restore.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import type { Terminal } from '../../terminal.ts';
+import type { Readers } from '../access/grant.ts';
+import { archivePaths, type Manifest } from '../backup/archive.ts';
+import { type Decryption, readArchive } from '../backup/read-archive.ts';
+import { storeOf } from '../backup/site-store.ts';
+import { createStaging } from '../backup/staging.ts';
+import { type Service, services, siteDirectories, sitePaths } from '../file-table.ts';
+import { recordKey } from '../kubernetes/key-record.ts';
+import { isOnKubernetes, isSite, layoutOf, placeOf, siteFile } from '../layout.ts';
+import { type AssumeOption, siteRevocations } from '../revocations.ts';
+import { adoptProject } from '../runtime/compose-project.ts';
+import { createKubernetesFiles } from '../runtime/kubernetes.ts';
+import type { Runtime } from '../runtime/runtime.ts';
+import { isPublishing } from '../settings.ts';
+import { FileSwap } from './file-swap.ts';
+import { keepSecretsKey } from './keep-secrets-key.ts';
+import { keepNewerCas, type NewerCas } from './newer-cas.ts';
+import { relocateSite } from './relocate.ts';
 import {
   inspectReplacedSite,
   keepOperators,
   keepOwnFiles,
   keepRevokedTokens,
   replacedEntries,
-} from './replaced-site.js';
+} from './replaced-site.ts';
 
 export interface RestoreOptions extends AssumeOption {
   readonly systemd?: true;

@@ -1,11 +1,11 @@
 import { appendFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { mounts } from '../layout.js';
-import { composeYaml } from './compose.js';
-import { adoptProject, createProject, volumeOf } from './compose-project.js';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { mounts } from '../layout.ts';
+import { composeYaml } from './compose.ts';
+import { adoptProject, createProject, volumeOf } from './compose-project.ts';
 
 const envOf = (site: string) => readFileSync(join(site, '.env'), 'utf8');
 const volumeLine = (site: string) => /^SLIPWAY_DATA_VOLUME=.+$/m.exec(envOf(site))?.[0];

@@ -4,13 +4,13 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { CommandError } from '../../command-error.js';
-import { writeAtomically } from '../../files/write.js';
-import { readCompose } from '../compose-file.js';
-import { siteFiles, sitePaths } from '../file-table.js';
-import { isSite, layoutOf, siteFile } from '../layout.js';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { CommandError } from '../../command-error.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { readCompose } from '../compose-file.ts';
+import { siteFiles, sitePaths } from '../file-table.ts';
+import { isSite, layoutOf, siteFile } from '../layout.ts';
 
 const projectVariable = 'COMPOSE_PROJECT_NAME';
 const volumeVariable = 'SLIPWAY_DATA_VOLUME';

@@ -2,14 +2,14 @@
 
 import { chmodSync, existsSync, lchownSync, lstatSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { projectRoot } from '../../files/project-root.js';
-import { writeAtomically } from '../../files/write.js';
-import { type PublishedPorts, readCompose } from '../compose-file.js';
-import type { Service } from '../file-table.js';
-import { services, sitePaths } from '../file-table.js';
-import { mounts, systemDirectory } from '../layout.js';
-import { ports } from '../network.js';
-import { volumeOf } from './compose-project.js';
+import { projectRoot } from '../../files/project-root.ts';
+import { writeAtomically } from '../../files/write.ts';
+import { type PublishedPorts, readCompose } from '../compose-file.ts';
+import type { Service } from '../file-table.ts';
+import { services, sitePaths } from '../file-table.ts';
+import { mounts, systemDirectory } from '../layout.ts';
+import { ports } from '../network.ts';
+import { volumeOf } from './compose-project.ts';
 
 /** The user IDs for a site that root creates. The images' own ID, 1000, usually belongs to a person on the host. */
 const serviceUsers = { discovery: 7410, provisioner: 7420 } as const;

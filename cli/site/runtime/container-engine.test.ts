@@ -2,10 +2,10 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { mounts } from '../layout.js';
-import { installCompose } from './compose.js';
-import { findContainerEngine } from './container-engine.js';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { mounts } from '../layout.ts';
+import { installCompose } from './compose.ts';
+import { findContainerEngine } from './container-engine.ts';
 
 const rootlessPodman = `echo '{"host":{"security":{"rootless":true}}}'`;
 

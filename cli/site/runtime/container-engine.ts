@@ -1,9 +1,9 @@
 // Finds the container engine that will run a Compose site. deploy/compose/slipway makes the same choice.
 
 import { spawnSync } from 'node:child_process';
-import { ignoreErrors } from '../../../shared/errors.js';
-import type { Terminal } from '../../terminal.js';
-import { readCompose } from '../compose-file.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import type { Terminal } from '../../terminal.ts';
+import { readCompose } from '../compose-file.ts';
 
 export interface ContainerEngine {
   readonly program: 'docker' | 'podman';

@@ -3,8 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { writeAtomically } from '../../files/write.js';
-import { sitePaths } from '../file-table.js';
+import { writeAtomically } from '../../files/write.ts';
+import { sitePaths } from '../file-table.ts';
 
 const values = `# The values for Slipway's Helm chart. See docs/guides/deploy-on-kubernetes.md in the Slipway package.
 

@@ -1,16 +1,16 @@
 // Prepares this host to run a site whose files are in place.
 
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { Terminal } from '../../terminal.js';
-import { findUnreadable } from '../access/check.js';
-import { grantAccess, type Readers } from '../access/grant.js';
-import { services } from '../file-table.js';
-import { writeGitignores } from '../gitignore.js';
-import { createSecretsDirectory } from '../publishing.js';
-import { installCompose } from './compose.js';
-import type { ContainerEngine } from './container-engine.js';
-import { hasUnitFailed, installUnits, startUnits } from './systemd.js';
-import { waitForServices } from './wait-for-services.js';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { Terminal } from '../../terminal.ts';
+import { findUnreadable } from '../access/check.ts';
+import { grantAccess, type Readers } from '../access/grant.ts';
+import { services } from '../file-table.ts';
+import { writeGitignores } from '../gitignore.ts';
+import { createSecretsDirectory } from '../publishing.ts';
+import { installCompose } from './compose.ts';
+import type { ContainerEngine } from './container-engine.ts';
+import { hasUnitFailed, installUnits, startUnits } from './systemd.ts';
+import { waitForServices } from './wait-for-services.ts';
 
 /** `manual` leaves starting the services to the operator. */
 export type Runtime = 'manual' | 'systemd' | 'compose' | 'kubernetes';

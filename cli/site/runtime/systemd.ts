@@ -4,13 +4,13 @@ import { execFile } from 'node:child_process';
 import { chmodSync, existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../shared/errors.js';
-import { CommandError, UsageError } from '../../command-error.js';
-import { projectRoot } from '../../files/project-root.js';
-import { type NewFile, writeAtomically } from '../../files/write.js';
-import { unitName, unitPath } from '../access/service-user.js';
-import { type Service, services, siteDirectories, siteFiles } from '../file-table.js';
-import { systemDirectory } from '../layout.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { CommandError, UsageError } from '../../command-error.ts';
+import { projectRoot } from '../../files/project-root.ts';
+import { type NewFile, writeAtomically } from '../../files/write.ts';
+import { unitName, unitPath } from '../access/service-user.ts';
+import { type Service, services, siteDirectories, siteFiles } from '../file-table.ts';
+import { systemDirectory } from '../layout.ts';
 
 const dataDirectory = '/var/lib/slipway';
 

@@ -4,11 +4,11 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { createSecureServer } from 'node:http2';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { freePorts } from '../../demo/launch/ports.js';
-import type { Service } from '../file-table.js';
-import { type WaitOptions, waitForServices } from './wait-for-services.js';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { freePorts } from '../../demo/launch/ports.ts';
+import type { Service } from '../file-table.ts';
+import { type WaitOptions, waitForServices } from './wait-for-services.ts';
 
 const yearMs = 365 * 86_400_000;
 

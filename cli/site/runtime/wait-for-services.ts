@@ -4,17 +4,17 @@ import type { X509Certificate } from 'node:crypto';
 import { connect } from 'node:http2';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TLSSocket } from 'node:tls';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { CommandError } from '../../command-error.js';
-import type { Terminal } from '../../terminal.js';
-import { unitName } from '../access/service-user.js';
-import { contextOf } from '../context.js';
-import { type Service, services } from '../file-table.js';
-import { certificatesIn } from '../operators.js';
-import { connectionsTo, readRevocations } from '../revocations.js';
-import { readSettings } from '../settings.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Terminal } from '../../terminal.ts';
+import { unitName } from '../access/service-user.ts';
+import { contextOf } from '../context.ts';
+import { type Service, services } from '../file-table.ts';
+import { certificatesIn } from '../operators.ts';
+import { connectionsTo, readRevocations } from '../revocations.ts';
+import { readSettings } from '../settings.ts';
 
 type Output = Pick<Terminal, 'env' | 'err' | 'now'>;
 

@@ -1,20 +1,20 @@
 import { expect, test, vi } from 'vitest';
-import { sleep } from '../../../shared/async/clock.js';
+import { sleep } from '../../../shared/async/clock.ts';
 import {
   ListNodeRecordsResponse,
   type NodeFilter,
   NodeRecord,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { NodePlan, PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { plainView } from '../../../test/support/views.js';
-import { CommandError } from '../../command-error.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { perform } from './actions.js';
-import { Plans } from './plans.js';
-import { Selections } from './selection.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { NodePlan, PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { RolloutOperation } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { plainView } from '../../../test/support/views.ts';
+import { CommandError } from '../../command-error.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { perform } from './actions.ts';
+import { Plans } from './plans.ts';
+import { Selections } from './selection.ts';
 
 const pace = { batchSize: 5, maxFailures: 2 };
 const key = (letter: string) => `SHA256:${letter.repeat(42)}A`;

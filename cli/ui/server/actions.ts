@@ -1,16 +1,16 @@
 // Validates and performs the dashboard's actions. The provisioner decides whether the caller may.
 
 import * as z from 'zod';
-import { obstacleWarning } from '../../connection/obstacle.js';
-import { provisionLine, reprovisionLine } from '../../presentation/hosts/control.js';
-import { summariseLines } from '../../presentation/text/multiline.js';
-import { type ActionRequest, maxNamedNodes, type Notice, rolloutOperations } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { HttpError, parseBody } from './http.js';
-import { approve, retire, verify } from './identity-actions.js';
-import type { Plans } from './plans.js';
-import { applyPlan, roll } from './rollout-actions.js';
-import { type Selections, selectionSchema as selection } from './selection.js';
+import { obstacleWarning } from '../../connection/obstacle.ts';
+import { provisionLine, reprovisionLine } from '../../presentation/hosts/control.ts';
+import { summariseLines } from '../../presentation/text/multiline.ts';
+import { type ActionRequest, maxNamedNodes, type Notice, rolloutOperations } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { HttpError, parseBody } from './http.ts';
+import { approve, retire, verify } from './identity-actions.ts';
+import type { Plans } from './plans.ts';
+import { applyPlan, roll } from './rollout-actions.ts';
+import { type Selections, selectionSchema as selection } from './selection.ts';
 
 const machine = { identity: z.string(), nodeKey: z.string().min(1) };
 const pace = { batchSize: z.int().min(1).max(1000), maxFailures: z.int().min(1).max(1_000_000) };

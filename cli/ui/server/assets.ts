@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { CommandError } from '../../command-error.js';
-import { projectRoot } from '../../files/project-root.js';
+import { CommandError } from '../../command-error.ts';
+import { projectRoot } from '../../files/project-root.ts';
 
 export interface Asset {
   readonly type: string;

@@ -1,19 +1,19 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
+import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   Rollout,
   RolloutEntry,
   RolloutOperation,
   RolloutResult,
   RolloutState,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { CommandError } from '../../command-error.js';
-import { listChanges, type Resolved } from '../../connection/changes.js';
-import { ChangeReader } from './change-reader.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { CommandError } from '../../command-error.ts';
+import { listChanges, type Resolved } from '../../connection/changes.ts';
+import { ChangeReader } from './change-reader.ts';
 
 type Api = ConstructorParameters<typeof ChangeReader>[0];
 type Fields = Parameters<typeof Change.fromPartial>[0];

@@ -1,14 +1,14 @@
 // Reads changes and rollouts for their pages. A site with files, or with an older provisioner, has only rollouts.
 
 import { LRUCache } from 'lru-cache';
-import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import type { View } from '../../presentation/text/view.js';
-import type { ChangeDetails, ChangeRow } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { changeDetails } from '../views/change.js';
-import { changeRow, subjectOf, subjectsOf } from '../views/changes.js';
-import { addResults, noResults, type ShownResults } from '../views/node-results.js';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { ChangeDetails, ChangeRow } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { changeDetails } from '../views/change.ts';
+import { changeRow, subjectOf, subjectsOf } from '../views/changes.ts';
+import { addResults, noResults, type ShownResults } from '../views/node-results.ts';
 
 type Api = Pick<ProvisionerApi, 'resolveId' | 'getRollout' | 'listRollouts' | 'listChanges'>;
 

@@ -3,20 +3,20 @@
 import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { type Clock, sleep, systemClock } from '../../../shared/async/clock.js';
-import { formatHostPort } from '../../../shared/net/addresses.js';
-import { listenError } from '../../../shared/net/listen-error.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import type { Address } from '../address.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { loadAssets } from './assets.js';
-import { type Guard, PathGuard } from './guard.js';
-import { HttpError, requireMethod, securityHeaders, send, sendJson, toHttpError } from './http.js';
-import { Poller } from './poller.js';
-import { createApiRouter } from './routes.js';
-import { SessionGuard } from './session-guard.js';
-import { Sessions } from './sessions.js';
-import { openTokenFile } from './token-file.js';
+import { type Clock, sleep, systemClock } from '../../../shared/async/clock.ts';
+import { formatHostPort } from '../../../shared/net/addresses.ts';
+import { listenError } from '../../../shared/net/listen-error.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import type { Address } from '../address.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { loadAssets } from './assets.ts';
+import { type Guard, PathGuard } from './guard.ts';
+import { HttpError, requireMethod, securityHeaders, send, sendJson, toHttpError } from './http.ts';
+import { Poller } from './poller.ts';
+import { createApiRouter } from './routes.ts';
+import { SessionGuard } from './session-guard.ts';
+import { Sessions } from './sessions.ts';
+import { openTokenFile } from './token-file.ts';
 
 export interface DashboardOptions {
   readonly api: ProvisionerApi;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { plainView } from '../../../test/support/views.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { readEvents } from './event-queries.js';
+import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { plainView } from '../../../test/support/views.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { readEvents } from './event-queries.ts';
 
 test('reads past pages of routine events, up to a limit', async () => {
   const listEvents = async ({ pageToken }: { pageToken: string }) => {

@@ -1,14 +1,14 @@
 // Reads the stored events that the events page shows.
 
-import { pageSize } from '../../../client/pages.js';
-import { inOrder } from '../../../client/watch.js';
-import type { Event, Gap, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { View } from '../../presentation/text/view.js';
-import type { EventRow, Page } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { eventRow, isRoutine } from '../views/events.js';
-import { fillPage } from './fill-page.js';
-import { eventFilter, showsRoutine } from './query-parameters.js';
+import { pageSize } from '../../../client/pages.ts';
+import { inOrder } from '../../../client/watch.ts';
+import type { Event, Gap, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { EventRow, Page } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { eventRow, isRoutine } from '../views/events.ts';
+import { fillPage } from './fill-page.ts';
+import { eventFilter, showsRoutine } from './query-parameters.ts';
 
 const eventsPerPage = 100;
 /** About one event in this many is not routine. */

@@ -2,7 +2,7 @@
 
 import { randomBytes, timingSafeEqual } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { HttpError } from './http.js';
+import { HttpError } from './http.ts';
 
 export type Admission =
   /** `path` follows the token or the public path, without the leading slash. */

@@ -2,8 +2,8 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as z from 'zod';
-import { CommandError, type ExitCode, exitCodes } from '../../command-error.js';
-import { isUnimplemented } from '../../connection/extra.js';
+import { CommandError, type ExitCode, exitCodes } from '../../command-error.ts';
+import { isUnimplemented } from '../../connection/extra.ts';
 
 // Fits the names and fingerprints of 1,000 machines.
 /** The JSON body of a dashboard request. @limit commands HTTP 413. */

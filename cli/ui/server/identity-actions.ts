@@ -1,12 +1,12 @@
 // Approves machines and retires names.
 
-import { counted } from '../../../shared/text.js';
-import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import { CommandError, exitCodes } from '../../command-error.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { type ActionRequest, type Machine, maxNamedNodes, type Notice } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { HttpError } from './http.js';
+import { counted } from '../../../shared/text.ts';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.ts';
+import { CommandError, exitCodes } from '../../command-error.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { type ActionRequest, type Machine, maxNamedNodes, type Notice } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { HttpError } from './http.ts';
 
 /** The requests carry the keys that were shown, so that a machine that appears meanwhile is not approved. */
 export function approve(api: ProvisionerApi, machines: readonly Machine[]): Promise<Notice> {

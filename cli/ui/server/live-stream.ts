@@ -1,22 +1,22 @@
 // Sends server-sent events to one page. A page that reads slowly misses updates instead of buffering them.
 
 import type { ServerResponse } from 'node:http';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
 import {
   type Event,
   type Gap,
   ListEventsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { CommandError } from '../../command-error.js';
-import type { View } from '../../presentation/text/view.js';
-import { type LiveMessage, liveEventRows } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { eventRow, eventTypes } from '../views/events.js';
-import { overviewOf } from '../views/overview.js';
-import { listShownEvents, shownEvents } from './event-queries.js';
-import { toHttpError } from './http.js';
-import type { Poller } from './poller.js';
-import { eventFilter } from './query-parameters.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { CommandError } from '../../command-error.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { type LiveMessage, liveEventRows } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { eventRow, eventTypes } from '../views/events.ts';
+import { overviewOf } from '../views/overview.ts';
+import { listShownEvents, shownEvents } from './event-queries.ts';
+import { toHttpError } from './http.ts';
+import type { Poller } from './poller.ts';
+import { eventFilter } from './query-parameters.ts';
 
 export interface LiveStreamOptions {
   readonly api: ProvisionerApi;

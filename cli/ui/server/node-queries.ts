@@ -1,28 +1,28 @@
 // Answers the page's requests for nodes and identities.
 
-import { ignoredOrder } from '../../../client/compat/ignored-filter.js';
-import { pageSize } from '../../../client/pages.js';
-import { stalenessOf } from '../../../client/staleness.js';
-import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { extra, extraTimeoutMs } from '../../connection/extra.js';
-import { checkFilter } from '../../connection/names.js';
-import { checked } from '../../connection/records.js';
-import { assessmentNotes } from '../../presentation/describe/assessment.js';
-import type { History } from '../../presentation/describe/attention.js';
-import { listed } from '../../presentation/status/extras.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Identities, NodeDetails, NodePage } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { bindingRow, pendingRow } from '../views/identities.js';
-import { nodeDetails } from '../views/node.js';
-import { nodeRow } from '../views/nodes.js';
-import { fillPage } from './fill-page.js';
-import { nodeFilter, nodeOrder, searchGlob } from './query-parameters.js';
+import { ignoredOrder } from '../../../client/compat/ignored-filter.ts';
+import { pageSize } from '../../../client/pages.ts';
+import { stalenessOf } from '../../../client/staleness.ts';
+import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { extra, extraTimeoutMs } from '../../connection/extra.ts';
+import { checkFilter } from '../../connection/names.ts';
+import { checked } from '../../connection/records.ts';
+import { assessmentNotes } from '../../presentation/describe/assessment.ts';
+import type { History } from '../../presentation/describe/attention.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Identities, NodeDetails, NodePage } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { bindingRow, pendingRow } from '../views/identities.ts';
+import { nodeDetails } from '../views/node.ts';
+import { nodeRow } from '../views/nodes.ts';
+import { fillPage } from './fill-page.ts';
+import { nodeFilter, nodeOrder, searchGlob } from './query-parameters.ts';
 
 const rowsPerPage = 50;
 

@@ -3,19 +3,19 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { LRUCache } from 'lru-cache';
-import { whenAssessed } from '../../../client/assessment.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { assessmentWait } from '../../connection/assessment.js';
-import { checkFilter } from '../../connection/names.js';
-import { failedElsewhere, fetchPlan, type Plan, type PlanApi } from '../../connection/plan.js';
-import { type FilterOptions, filterOf } from '../../options/node-filter.js';
-import type { View } from '../../presentation/text/view.js';
-import type { PlanView } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { planView, type ReviewedPlan } from '../views/plan.js';
-import { ifCurrent } from './current-records.js';
-import { HttpError } from './http.js';
-import { filterOptions } from './query-parameters.js';
+import { whenAssessed } from '../../../client/assessment.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { assessmentWait } from '../../connection/assessment.ts';
+import { checkFilter } from '../../connection/names.ts';
+import { failedElsewhere, fetchPlan, type Plan, type PlanApi } from '../../connection/plan.ts';
+import { type FilterOptions, filterOf } from '../../options/node-filter.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { PlanView } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { planView, type ReviewedPlan } from '../views/plan.ts';
+import { ifCurrent } from './current-records.ts';
+import { HttpError } from './http.ts';
+import { filterOptions } from './query-parameters.ts';
 
 interface Job {
   readonly id: string;

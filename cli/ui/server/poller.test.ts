@@ -1,14 +1,14 @@
 import { expect, test, vi } from 'vitest';
-import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+import { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { EventType, ListEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
 import {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { CommandError } from '../../command-error.js';
-import { Poller } from './poller.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { CommandError } from '../../command-error.ts';
+import { Poller } from './poller.ts';
 
 function setUp() {
   const api = {

@@ -1,17 +1,17 @@
 // Polls the provisioner once for all open pages, and keeps the history of the charts.
 
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import type { Clock, Timer } from '../../../shared/async/clock.js';
-import { type Event, EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { CommandError } from '../../command-error.js';
-import { extra, extraTimeoutMs } from '../../connection/extra.js';
-import type { Lists } from '../../presentation/status/attention.js';
-import { chartPeriodMs } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { History } from '../views/history.js';
-import type { Snapshot } from '../views/overview.js';
-import { chartEventTypes, pastSamples } from '../views/past-samples.js';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
+import { type Event, EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { CommandError } from '../../command-error.ts';
+import { extra, extraTimeoutMs } from '../../connection/extra.ts';
+import type { Lists } from '../../presentation/status/attention.ts';
+import { chartPeriodMs } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { History } from '../views/history.ts';
+import type { Snapshot } from '../views/overview.ts';
+import { chartEventTypes, pastSamples } from '../views/past-samples.ts';
 
 type PolledApi = Pick<
   ProvisionerApi,

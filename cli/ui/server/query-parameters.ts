@@ -1,18 +1,18 @@
 // Converts the page's query parameters to API filters and to a rendering context.
 
 import { InvalidArgumentError } from 'commander';
-import type { Clock } from '../../../shared/async/clock.js';
-import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { type NodeFilter, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { enumListParser } from '../../options/enum-option.js';
-import { type FilterOptions, filterOf, parseFilters } from '../../options/node-filter.js';
-import { isFailure } from '../../presentation/describe/failures.js';
-import { recordReasons } from '../../presentation/describe/reasons.js';
-import { type Calendar, calendarOf } from '../../presentation/text/calendar.js';
-import type { View } from '../../presentation/text/view.js';
-import { anyFailure } from '../protocol.js';
-import { HttpError } from './http.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { EventFilter, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { type NodeFilter, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { enumListParser } from '../../options/enum-option.ts';
+import { type FilterOptions, filterOf, parseFilters } from '../../options/node-filter.ts';
+import { isFailure } from '../../presentation/describe/failures.ts';
+import { recordReasons } from '../../presentation/describe/reasons.ts';
+import { type Calendar, calendarOf } from '../../presentation/text/calendar.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { anyFailure } from '../protocol.ts';
+import { HttpError } from './http.ts';
 
 /** Returns a function that gives the current view in the browser's time zone. */
 export function viewFor(query: URLSearchParams, clock: Clock): () => View {

@@ -1,24 +1,24 @@
 // Starts rollouts, from a plan or from a selection of nodes.
 
-import { pageSize } from '../../../client/pages.js';
-import { startRollout } from '../../../client/start-rollout.js';
-import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { counted } from '../../../shared/text.js';
-import { fetchPlan, type Plan } from '../../connection/plan.js';
-import { filterOf } from '../../options/node-filter.js';
-import { retired } from '../../presentation/describe/failures.js';
-import { type OperationName, operations } from '../../presentation/describe/rollouts.js';
-import { leftOutReasons } from '../../rollout/left-out.js';
-import { noPlannedNodes, splitForUpdate } from '../../rollout/select-updates.js';
-import { warnIfUnanswered } from '../../rollout/start.js';
-import type { ActionRequest, Notice, Pace } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { nodesToApply, planObstacle } from '../views/plan.js';
-import { ifCurrent } from './current-records.js';
-import { HttpError } from './http.js';
-import type { Plans } from './plans.js';
-import type { Selections } from './selection.js';
+import { pageSize } from '../../../client/pages.ts';
+import { startRollout } from '../../../client/start-rollout.ts';
+import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { StartRolloutRequest } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { counted } from '../../../shared/text.ts';
+import { fetchPlan, type Plan } from '../../connection/plan.ts';
+import { filterOf } from '../../options/node-filter.ts';
+import { retired } from '../../presentation/describe/failures.ts';
+import { type OperationName, operations } from '../../presentation/describe/rollouts.ts';
+import { leftOutReasons } from '../../rollout/left-out.ts';
+import { noPlannedNodes, splitForUpdate } from '../../rollout/select-updates.ts';
+import { warnIfUnanswered } from '../../rollout/start.ts';
+import type { ActionRequest, Notice, Pace } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { nodesToApply, planObstacle } from '../views/plan.ts';
+import { ifCurrent } from './current-records.ts';
+import { HttpError } from './http.ts';
+import type { Plans } from './plans.ts';
+import type { Selections } from './selection.ts';
 
 export async function applyPlan(
   api: ProvisionerApi,

@@ -2,24 +2,24 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
-import type { Clock } from '../../../shared/async/clock.js';
-import { CommandError } from '../../command-error.js';
-import { csvHeader, csvRows } from '../../presentation/fleet/csv.js';
-import { listed } from '../../presentation/status/extras.js';
-import type { View } from '../../presentation/text/view.js';
-import type { ExportRequest } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { servicesOf } from '../views/services.js';
-import { perform } from './actions.js';
-import { ChangeReader } from './change-reader.js';
-import { readEvents } from './event-queries.js';
-import { HttpError, parseBody, readJson, requireMethod, sendJson } from './http.js';
-import { streamLive } from './live-stream.js';
-import { readIdentities, readNode, readNodes } from './node-queries.js';
-import { Plans } from './plans.js';
-import type { Poller } from './poller.js';
-import { viewFor } from './query-parameters.js';
-import { exportSchema, Selections } from './selection.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { CommandError } from '../../command-error.ts';
+import { csvHeader, csvRows } from '../../presentation/fleet/csv.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { ExportRequest } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { servicesOf } from '../views/services.ts';
+import { perform } from './actions.ts';
+import { ChangeReader } from './change-reader.ts';
+import { readEvents } from './event-queries.ts';
+import { HttpError, parseBody, readJson, requireMethod, sendJson } from './http.ts';
+import { streamLive } from './live-stream.ts';
+import { readIdentities, readNode, readNodes } from './node-queries.ts';
+import { Plans } from './plans.ts';
+import type { Poller } from './poller.ts';
+import { viewFor } from './query-parameters.ts';
+import { exportSchema, Selections } from './selection.ts';
 
 export interface ApiContext {
   readonly api: ProvisionerApi;

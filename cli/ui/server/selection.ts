@@ -3,17 +3,17 @@
 import { randomUUID } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
-import { type AssessmentWait, whenAssessed } from '../../../client/assessment.js';
-import { pageSize, pagesOf } from '../../../client/pages.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { assessmentWait } from '../../connection/assessment.js';
-import { checked } from '../../connection/records.js';
-import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.js';
-import type { ProvisionerApi } from '../provisioner-api.js';
-import { ifCurrent } from './current-records.js';
-import { HttpError } from './http.js';
-import { nodeFilter } from './query-parameters.js';
+import { type AssessmentWait, whenAssessed } from '../../../client/assessment.ts';
+import { pageSize, pagesOf } from '../../../client/pages.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { assessmentWait } from '../../connection/assessment.ts';
+import { checked } from '../../connection/records.ts';
+import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.ts';
+import type { ProvisionerApi } from '../provisioner-api.ts';
+import { ifCurrent } from './current-records.ts';
+import { HttpError } from './http.ts';
+import { nodeFilter } from './query-parameters.ts';
 
 /** An empty list of identities would select every node. */
 export const selectionSchema: z.ZodType<Selection> = z.union([

@@ -2,10 +2,10 @@
 
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { isIP } from 'node:net';
-import { isLoopbackUrl, withoutBrackets } from '../address.js';
-import { type Admission, type Guard, isRead, matches } from './guard.js';
-import { HttpError, readForm, requireMethod, sendJson } from './http.js';
-import type { Sessions } from './sessions.js';
+import { isLoopbackUrl, withoutBrackets } from '../address.ts';
+import { type Admission, type Guard, isRead, matches } from './guard.ts';
+import { HttpError, readForm, requireMethod, sendJson } from './http.ts';
+import type { Sessions } from './sessions.ts';
 
 export interface SessionGuardOptions {
   readonly publicUrl: URL;

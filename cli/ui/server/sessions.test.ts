@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { testFolder } from '../../../test/support/fakes/fake-terminal.js';
-import { Sessions } from './sessions.js';
-import { openTokenFile } from './token-file.js';
+import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { Sessions } from './sessions.ts';
+import { openTokenFile } from './token-file.ts';
 
 const token = 'c2xpcHdheSB0ZXN0+/&%==';
 const weekMs = 7 * 86_400_000;

@@ -2,8 +2,8 @@
 // restart and end when the token changes.
 
 import { createHash, createHmac, randomBytes } from 'node:crypto';
-import type { Clock } from '../../../shared/async/clock.js';
-import { matches } from './guard.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { matches } from './guard.ts';
 
 const lifetimeSeconds = 7 * 86_400;
 

@@ -1,9 +1,9 @@
 // Reads the token with which users sign in to the dashboard.
 
-import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile, TextFileError } from '../../../shared/files/text-file.js';
-import { UsageError } from '../../command-error.js';
-import { HttpError } from './http.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile, TextFileError } from '../../../shared/files/text-file.ts';
+import { UsageError } from '../../command-error.ts';
+import { HttpError } from './http.ts';
 
 /**
  * The fewest characters of the dashboard's token.

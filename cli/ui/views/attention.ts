@@ -1,14 +1,14 @@
 // Converts what needs an operator for the page. Each item links to its remedy.
 
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { assessmentNotes } from '../../presentation/describe/assessment.js';
-import { attentionOf, gapsOf, type Lists } from '../../presentation/status/attention.js';
-import { listed } from '../../presentation/status/extras.js';
-import type { Entry } from '../../presentation/status/services.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Banner, Overview } from '../protocol.js';
-import { findingTone } from './tones.js';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { assessmentNotes } from '../../presentation/describe/assessment.ts';
+import { attentionOf, gapsOf, type Lists } from '../../presentation/status/attention.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import type { Entry } from '../../presentation/status/services.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Banner, Overview } from '../protocol.ts';
+import { findingTone } from './tones.ts';
 
 export interface Sources extends Lists {
   readonly status: GetStatusResponse;

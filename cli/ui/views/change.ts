@@ -4,26 +4,26 @@ import {
   type Change,
   LeftOutCounts,
   WaitingMachines,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { shortChange } from '../../../shared/model/change-id.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import { failedProfile, failedProfileAdvice } from '../../presentation/describe/attention.js';
-import { changeTitle, undoCaution, undoChangeCommand } from '../../presentation/describe/changes.js';
-import { shortCommit } from '../../presentation/describe/revisions.js';
-import { stopCause } from '../../presentation/describe/rollouts.js';
-import { joinLines } from '../../presentation/text/multiline.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatTime } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import { leftOutReasons } from '../../rollout/left-out.js';
-import type { ChangeDetails, Fact } from '../protocol.js';
-import { changeRow, type Subject } from './changes.js';
-import { failuresOf, nodeGroups, type ShownResults, skippedOf } from './node-results.js';
-import { factsOf } from './tones.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { type Rollout, RolloutState } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted } from '../../../shared/text.ts';
+import { failedProfile, failedProfileAdvice } from '../../presentation/describe/attention.ts';
+import { changeTitle, undoCaution, undoChangeCommand } from '../../presentation/describe/changes.ts';
+import { shortCommit } from '../../presentation/describe/revisions.ts';
+import { stopCause } from '../../presentation/describe/rollouts.ts';
+import { joinLines } from '../../presentation/text/multiline.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatTime } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import { leftOutReasons } from '../../rollout/left-out.ts';
+import type { ChangeDetails, Fact } from '../protocol.ts';
+import { changeRow, type Subject } from './changes.ts';
+import { failuresOf, nodeGroups, type ShownResults, skippedOf } from './node-results.ts';
+import { factsOf } from './tones.ts';
 
 /** @param others the site's changes, if the subject is an undo */
 export function changeDetails(

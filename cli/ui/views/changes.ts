@@ -1,27 +1,27 @@
 // Formats the list of changes. A change and its rollout make one row, and so does a rollout without a change.
 
-import { type Change, WaitingMachines } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import { examples } from '../../presentation/describe/attention.js';
+import { type Change, WaitingMachines } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted } from '../../../shared/text.ts';
+import { examples } from '../../presentation/describe/attention.ts';
 import {
   changeAuthor,
   changeTitle,
   styledChangeResult,
   undoChangeCommand,
-} from '../../presentation/describe/changes.js';
+} from '../../presentation/describe/changes.ts';
 import {
   describeWaiting,
   rolloutResult,
   rolloutTitle,
   totalsOf,
-} from '../../presentation/describe/rollouts.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import type { View } from '../../presentation/text/view.js';
-import type { ChangeRow } from '../protocol.js';
-import { ago, toned } from './tones.js';
+} from '../../presentation/describe/rollouts.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { ChangeRow } from '../protocol.ts';
+import { ago, toned } from './tones.ts';
 
 /** What one row or page shows. */
 export type Subject =

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { deliveryDetails } from './delivery.js';
+import { GetDeliveryResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { deliveryDetails } from './delivery.ts';
 
 const details = (factsJson: string) =>
   deliveryDetails(GetDeliveryResponse.fromPartial({ delivery: { factsJson } }));

@@ -3,15 +3,15 @@
 import type {
   DeliveredCredential,
   GetDeliveryResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { CommandError } from '../../command-error.js';
-import { factsOf, noDeliveryNote, noFactsNote } from '../../presentation/hosts/delivery.js';
-import type { Extra } from '../../presentation/status/extras.js';
-import type { Field } from '../../presentation/text/fields.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatWireDuration } from '../../presentation/text/time.js';
-import type { NodeDetails } from '../protocol.js';
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { CommandError } from '../../command-error.ts';
+import { factsOf, noDeliveryNote, noFactsNote } from '../../presentation/hosts/delivery.ts';
+import type { Extra } from '../../presentation/status/extras.ts';
+import type { Field } from '../../presentation/text/fields.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatWireDuration } from '../../presentation/text/time.ts';
+import type { NodeDetails } from '../protocol.ts';
 
 type Details = Pick<NodeDetails, 'paths' | 'reported' | 'deliveryNote'> & { readonly credentials: Field[] };
 

@@ -6,21 +6,21 @@ import {
   EventType,
   type Gap,
   OperatorAction,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { isOperatorAction } from '../../connection/audit.js';
-import { updateResult } from '../../presentation/describe/installation.js';
-import { describeEvent } from '../../presentation/events/details.js';
-import { describeGap, eventStyle } from '../../presentation/events/line.js';
-import { enumName, enumNames } from '../../presentation/text/enum-name.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { formatClock, formatWireDuration } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { EventRow } from '../protocol.js';
-import { runResult } from './nodes.js';
-import { labelOf, toned } from './tones.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { isOperatorAction } from '../../connection/audit.ts';
+import { updateResult } from '../../presentation/describe/installation.ts';
+import { describeEvent } from '../../presentation/events/details.ts';
+import { describeGap, eventStyle } from '../../presentation/events/line.ts';
+import { enumName, enumNames } from '../../presentation/text/enum-name.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { formatClock, formatWireDuration } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { EventRow } from '../protocol.ts';
+import { runResult } from './nodes.ts';
+import { labelOf, toned } from './tones.ts';
 
 /** The name and the label of each type. */
 export const eventTypes: readonly (readonly [string, string])[] = enumNames(EventType)

@@ -1,22 +1,22 @@
 // Formats the health of the fleet for the overview, and that of one node for its row and its page.
 
-import { formatDuration } from '../../../shared/config/durations.js';
-import { HealthCounts as WireCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { HealthCounts as WireCounts } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import type {
   ExpiryCount,
   GetFleetHealthResponse,
   NodeRecord,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { noProfile } from '../../options/node-filter.js';
-import { healthNames, healthOf } from '../../presentation/describe/findings.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { formatTime } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { FleetHealth, HealthCounts, HealthName } from '../protocol.js';
-import { labelOf } from './tones.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { noProfile } from '../../options/node-filter.ts';
+import { healthNames, healthOf } from '../../presentation/describe/findings.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { formatTime } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { FleetHealth, HealthCounts, HealthName } from '../protocol.ts';
+import { labelOf } from './tones.ts';
 
 const dayMs = 86_400_000;
 

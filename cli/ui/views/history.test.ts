@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { chartPeriodMs } from '../protocol.js';
-import { History } from './history.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { chartPeriodMs } from '../protocol.ts';
+import { History } from './history.ts';
 
 function status(confirmed: bigint, provisioner = 'first'): GetStatusResponse {
   return GetStatusResponse.fromPartial({

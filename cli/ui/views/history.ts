@@ -1,8 +1,8 @@
 // Derives the charts' samples from successive statuses, whose counters are totals since each process started.
 
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { chartPeriodMs, type Sample } from '../protocol.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { chartPeriodMs, type Sample } from '../protocol.ts';
 
 interface Counters {
   readonly time: number;

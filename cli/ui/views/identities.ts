@@ -1,20 +1,20 @@
 // Formats pending machines and bindings.
 
-import { Refusal } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Refusal } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type Binding,
   BindingState,
   type PendingMachine,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { bindingNote } from '../../presentation/fleet/identities.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import type { Field } from '../../presentation/text/fields.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatTime } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { BindingRow, PendingRow, Tone } from '../protocol.js';
-import { ago, labelOf } from './tones.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { bindingNote } from '../../presentation/fleet/identities.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import type { Field } from '../../presentation/text/fields.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatTime } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { BindingRow, PendingRow, Tone } from '../protocol.ts';
+import { ago, labelOf } from './tones.ts';
 
 const tones: Readonly<Partial<Record<BindingState, Tone>>> = {
   [BindingState.BOUND]: 'good',

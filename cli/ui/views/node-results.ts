@@ -1,20 +1,20 @@
 // Collects the results of a rollout's nodes, and formats them for the page of a change.
 
-import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
+import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import {
   type Rollout,
   type RolloutEntry,
   type RolloutNode,
   RolloutResult,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { operations, resultOf } from '../../presentation/describe/rollouts.js';
-import { joinLines, printableLines } from '../../presentation/text/multiline.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { formatClock } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { NodeGroup, ResultList, ResultRow, Tone } from '../protocol.js';
-import type { Subject } from './changes.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { operations, resultOf } from '../../presentation/describe/rollouts.ts';
+import { joinLines, printableLines } from '../../presentation/text/multiline.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { formatClock } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { NodeGroup, ResultList, ResultRow, Tone } from '../protocol.ts';
+import type { Subject } from './changes.ts';
 
 /** The results of a rollout that the page shows, oldest first. It only counts the others. */
 export interface ShownResults {

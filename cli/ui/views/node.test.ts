@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState, Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { nodeDetails } from './node.js';
+import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState, Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { GetHostResponse, WaitCause } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { nodeDetails } from './node.ts';
 
 function details(state: NodeState, events: Event[] = []) {
   const response = GetHostResponse.fromPartial({

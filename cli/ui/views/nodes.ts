@@ -1,18 +1,18 @@
 // Formats node records as rows of the nodes page.
 
-import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { displayAddress, isCallHome } from '../../../shared/model/route.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { causeOf, healthOf } from '../../presentation/describe/findings.js';
-import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { formatRoughSpan } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { NodeRow, StateName, TonedText } from '../protocol.js';
-import { healthNameOf } from './health.js';
-import { ago, labelOf } from './tones.js';
+import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { displayAddress, isCallHome } from '../../../shared/model/route.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { causeOf, healthOf } from '../../presentation/describe/findings.ts';
+import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { formatRoughSpan } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { NodeRow, StateName, TonedText } from '../protocol.ts';
+import { healthNameOf } from './health.ts';
+import { ago, labelOf } from './tones.ts';
 
 export function nodeRow(record: NodeRecord, view: View): NodeRow {
   const { identity, state, stateSince, address, version, profile = '' } = record;

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
 import {
   GetFleetHealthResponse,
   GetFleetTotalsResponse,
   NodeState,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { ListWebhooksResponse, WebhookState } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { overviewOf } from './overview.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { ListWebhooksResponse, WebhookState } from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { overviewOf } from './overview.ts';
 
 type Status = Parameters<typeof GetStatusResponse.fromPartial>[0];
 type Counts = Partial<Record<keyof typeof NodeState, number>>;

@@ -1,25 +1,25 @@
 // Builds the overview from the provisioner's status, the fleet's health and totals, and the recent refusals.
 
-import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import { retired } from '../../presentation/describe/failures.js';
-import { problemOf } from '../../presentation/status/cluster.js';
-import { listed } from '../../presentation/status/extras.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatClock, formatSpan } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Member, Overview, Progress } from '../protocol.js';
-import { attentionView, type Sources } from './attention.js';
-import { changeRow, isInProgress, subjectsOf } from './changes.js';
-import { fleetHealth } from './health.js';
-import { stateNameOf } from './nodes.js';
-import { statusSummary } from './services.js';
-import { ago, labelOf } from './tones.js';
+import type { ListRefusalsResponse } from '../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { type GetFleetTotalsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import { retired } from '../../presentation/describe/failures.ts';
+import { problemOf } from '../../presentation/status/cluster.ts';
+import { listed } from '../../presentation/status/extras.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatClock, formatSpan } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Member, Overview, Progress } from '../protocol.ts';
+import { attentionView, type Sources } from './attention.ts';
+import { changeRow, isInProgress, subjectsOf } from './changes.ts';
+import { fleetHealth } from './health.ts';
+import { stateNameOf } from './nodes.ts';
+import { statusSummary } from './services.ts';
+import { ago, labelOf } from './tones.ts';
 
 export interface Snapshot extends Sources {
   readonly totals: GetFleetTotalsResponse;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Event, EventType, RunFinished } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { chartPeriodMs } from '../protocol.js';
-import { pastSamples } from './past-samples.js';
+import { Event, EventType, RunFinished } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { chartPeriodMs } from '../protocol.ts';
+import { pastSamples } from './past-samples.ts';
 
 const now = 10 * chartPeriodMs;
 const event = (secondsAgo: number, identity: string, type: EventType) =>

@@ -1,10 +1,10 @@
 // Reconstructs the charts' samples from the event log, for the time before the dashboard started.
 
-import { type Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { chartPeriodMs, type Sample } from '../protocol.js';
-import { isFailedRun } from './events.js';
-import { chartWindowMs } from './history.js';
+import { type Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { chartPeriodMs, type Sample } from '../protocol.ts';
+import { isFailedRun } from './events.ts';
+import { chartWindowMs } from './history.ts';
 
 type Place = 'queued' | 'running' | 'idle';
 

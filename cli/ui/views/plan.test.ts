@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { planView } from './plan.js';
+import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { planView } from './plan.ts';
 
 test('shows a frozen node with its reason, and not as a failure', () => {
   const node = { result: PlanResult.DEFERRED, leftOutReason: 'FROZEN', reason: 'DEFERRED', message: 'audit' };

@@ -1,12 +1,12 @@
 // Formats a finished plan.
 
-import { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import type { Plan } from '../../connection/plan.js';
-import { adviceLine, describeFinding } from '../../presentation/describe/findings.js';
-import { editedPaths } from '../../presentation/describe/installation.js';
+import { NodePlan } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted } from '../../../shared/text.ts';
+import type { Plan } from '../../connection/plan.ts';
+import { adviceLine, describeFinding } from '../../presentation/describe/findings.ts';
+import { editedPaths } from '../../presentation/describe/installation.ts';
 import {
   blockedPortWarnings,
   editNotes,
@@ -20,13 +20,13 @@ import {
   planWarning,
   sectionOf,
   sections,
-} from '../../presentation/plan/groups.js';
-import { joinLines } from '../../presentation/text/multiline.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatClock } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { PlanGroup, PlanView, TonedText } from '../protocol.js';
-import { findingTone, labelOf, toned } from './tones.js';
+} from '../../presentation/plan/groups.ts';
+import { joinLines } from '../../presentation/text/multiline.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatClock } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { PlanGroup, PlanView, TonedText } from '../protocol.ts';
+import { findingTone, labelOf, toned } from './tones.ts';
 
 const limits = {
   /** The groups for each result on a plan's page in the dashboard. @limit commands The others are counted. */

@@ -4,25 +4,25 @@ import type {
   CredentialStatus,
   DiscoveryStatus,
   GetStatusResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type ListWebhooksResponse,
   type Webhook,
   WebhookState,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { counted } from '../../../shared/text.js';
-import { credentialLine } from '../../presentation/status/dependencies.js';
-import { enumName } from '../../presentation/text/enum-name.js';
-import type { Field } from '../../presentation/text/fields.js';
-import { summariseLines } from '../../presentation/text/multiline.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import type { StyledText } from '../../presentation/text/style.js';
-import { formatClock, formatDistance, formatWireDuration } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Fact, ServiceRow, Services } from '../protocol.js';
-import { ago, factsOf, labelOf, toned } from './tones.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { counted } from '../../../shared/text.ts';
+import { credentialLine } from '../../presentation/status/dependencies.ts';
+import { enumName } from '../../presentation/text/enum-name.ts';
+import type { Field } from '../../presentation/text/fields.ts';
+import { summariseLines } from '../../presentation/text/multiline.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import type { StyledText } from '../../presentation/text/style.ts';
+import { formatClock, formatDistance, formatWireDuration } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Fact, ServiceRow, Services } from '../protocol.ts';
+import { ago, factsOf, labelOf, toned } from './tones.ts';
 
 export function statusSummary(
   status: GetStatusResponse,

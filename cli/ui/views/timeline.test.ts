@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { fromNoon, plainView } from '../../../test/support/views.js';
-import { runTimeline } from './timeline.js';
+import { Event } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { fromNoon, plainView } from '../../../test/support/views.ts';
+import { runTimeline } from './timeline.ts';
 
 const run = Run.fromPartial({ runId: 'r1', startedAt: fromNoon(0), duration: toDuration(10_000) });
 

@@ -1,20 +1,20 @@
 // Builds the timeline of a run's steps from its events.
 
-import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { styledRunStatus } from '../../presentation/describe/outcomes.js';
-import { stepName } from '../../presentation/describe/states.js';
-import { describeEvent } from '../../presentation/events/details.js';
-import { runNotes } from '../../presentation/hosts/runs.js';
-import { capitalise, sentence } from '../../presentation/text/sentence.js';
-import { formatSpan, formatTime, formatWireDuration } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { RunTimeline, TimelineStep, Tone } from '../protocol.js';
-import { eventRow } from './events.js';
-import { toned } from './tones.js';
+import type { Event } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import type { Run } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { styledRunStatus } from '../../presentation/describe/outcomes.ts';
+import { stepName } from '../../presentation/describe/states.ts';
+import { describeEvent } from '../../presentation/events/details.ts';
+import { runNotes } from '../../presentation/hosts/runs.ts';
+import { capitalise, sentence } from '../../presentation/text/sentence.ts';
+import { formatSpan, formatTime, formatWireDuration } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { RunTimeline, TimelineStep, Tone } from '../protocol.ts';
+import { eventRow } from './events.ts';
+import { toned } from './tones.ts';
 
 const maxUpdates = 20;
 

@@ -1,13 +1,13 @@
 // Converts the CLI's styled text and fields for the page.
 
-import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { severityStyle } from '../../presentation/describe/findings.js';
-import type { Field } from '../../presentation/text/fields.js';
-import { capitalise } from '../../presentation/text/sentence.js';
-import { plainText, type Style, type StyledText } from '../../presentation/text/style.js';
-import { formatRoughSpan } from '../../presentation/text/time.js';
-import type { View } from '../../presentation/text/view.js';
-import type { Fact, Tone, TonedText } from '../protocol.js';
+import type { Finding } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { severityStyle } from '../../presentation/describe/findings.ts';
+import type { Field } from '../../presentation/text/fields.ts';
+import { capitalise } from '../../presentation/text/sentence.ts';
+import { plainText, type Style, type StyledText } from '../../presentation/text/style.ts';
+import { formatRoughSpan } from '../../presentation/text/time.ts';
+import type { View } from '../../presentation/text/view.ts';
+import type { Fact, Tone, TonedText } from '../protocol.ts';
 
 const tones: Readonly<Record<Style, Tone>> = {
   good: 'good',

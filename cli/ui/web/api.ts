@@ -1,7 +1,7 @@
 // Requests to the dashboard's server. URLs are relative, so they include the page's path, with its token or prefix.
 
 import { useEffect, useState } from 'preact/hooks';
-import type { ActionRequest, ExportRequest, Notice, SavedSelection } from '../protocol.js';
+import type { ActionRequest, ExportRequest, Notice, SavedSelection } from '../protocol.ts';
 
 const refreshMs = 2000;
 const notResponding = 'slipway ui is not responding';

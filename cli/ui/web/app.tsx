@@ -2,26 +2,26 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Banner, PageName } from '../protocol.js';
-import { apiUrl, isService } from './api.js';
-import { ActionDialog } from './components/action-dialog.js';
-import { Prose } from './components/basics.js';
-import { Header } from './components/header.js';
-import { Icon } from './components/icon.js';
-import { type Connection, useLive } from './live.js';
-import { ChangePage } from './pages/change.js';
-import { ChangesPage } from './pages/changes.js';
-import { EventsPage, isLiveList } from './pages/events.js';
-import { IdentitiesPage } from './pages/identities.js';
-import { NodePage } from './pages/node.js';
-import { NodesPage } from './pages/nodes.js';
-import { OverviewPage } from './pages/overview.js';
-import { PlanPage } from './pages/plan.js';
-import { ServicesPage } from './pages/services.js';
-import type { Prompt } from './prompts.js';
-import { href, type Route, useDocumentTitle, useRoute } from './route.js';
-import { asSentence } from './text.js';
-import { useTheme } from './theme.js';
+import type { Banner, PageName } from '../protocol.ts';
+import { apiUrl, isService } from './api.ts';
+import { ActionDialog } from './components/action-dialog.tsx';
+import { Prose } from './components/basics.tsx';
+import { Header } from './components/header.tsx';
+import { Icon } from './components/icon.tsx';
+import { type Connection, useLive } from './live.ts';
+import { ChangePage } from './pages/change.tsx';
+import { ChangesPage } from './pages/changes.tsx';
+import { EventsPage, isLiveList } from './pages/events.tsx';
+import { IdentitiesPage } from './pages/identities.tsx';
+import { NodePage } from './pages/node.tsx';
+import { NodesPage } from './pages/nodes.tsx';
+import { OverviewPage } from './pages/overview.tsx';
+import { PlanPage } from './pages/plan.tsx';
+import { ServicesPage } from './pages/services.tsx';
+import type { Prompt } from './prompts.tsx';
+import { href, type Route, useDocumentTitle, useRoute } from './route.ts';
+import { asSentence } from './text.ts';
+import { useTheme } from './theme.ts';
 
 const noticeMs = 8000;
 /** The page of a change sets its own title, once it has loaded. */

@@ -8,8 +8,8 @@ import {
   liveEventRows,
   type Overview,
   type Sample,
-} from '../protocol.js';
-import { checkSession, isService } from './api.js';
+} from '../protocol.ts';
+import { checkSession, isService } from './api.ts';
 
 const reconnectMs = 2000;
 

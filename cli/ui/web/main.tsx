@@ -1,6 +1,6 @@
 // Entry point of the dashboard's page.
 
 import { render } from 'preact';
-import { App } from './app.js';
+import { App } from './app.tsx';
 
 render(<App />, document.body);

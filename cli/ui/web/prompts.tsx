@@ -9,8 +9,8 @@ import type {
   PendingRow,
   rolloutOperations,
   Selection,
-} from '../protocol.js';
-import { count } from './text.js';
+} from '../protocol.ts';
+import { count } from './text.ts';
 
 export interface Prompt {
   readonly question: string;

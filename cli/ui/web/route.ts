@@ -1,7 +1,7 @@
 // Keeps the current page and its filters in the URL fragment, such as `#/nodes?state=failed`.
 
 import { useEffect, useState } from 'preact/hooks';
-import { type PageName, pageNames } from '../protocol.js';
+import { type PageName, pageNames } from '../protocol.ts';
 
 export interface Route {
   readonly page: PageName;

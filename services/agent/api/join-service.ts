@@ -1,19 +1,19 @@
 // Implements JoinService, through which the node presents a JWT from its issuer.
 
 import { status } from '@grpc/grpc-js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
-import { messageOf } from '../../../shared/errors.js';
-import { type JoinServiceServer, JoinServiceService } from '../../../shared/gen/slipway/node/v1/join.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keysOf } from '../../../shared/trust/ca-statement.js';
-import { joinAudience } from '../../../shared/trust/join.js';
-import { type JoinCommand, runJoinCommand } from '../platform/join-command.js';
-import { ownNameAndKey } from './own-identity.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { type JoinServiceServer, JoinServiceService } from '../../../shared/gen/slipway/node/v1/join.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keysOf } from '../../../shared/trust/ca-statement.ts';
+import { joinAudience } from '../../../shared/trust/join.ts';
+import { type JoinCommand, runJoinCommand } from '../platform/join-command.ts';
+import { ownNameAndKey } from './own-identity.ts';
 
 export interface JoinServiceOptions {
   /** Undefined if join_command is not set. */

@@ -1,37 +1,37 @@
 // Serves the node contract. Every call except Identify requires the provisioner's client certificate.
 
 import { type ServerCredentials, status } from '@grpc/grpc-js';
-import { hookOutputService } from '../../../shared/agent/api/hook-output-service.js';
-import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
-import { type ReleaseServiceOptions, releaseService } from '../../../shared/agent/api/release-service.js';
+import { hookOutputService } from '../../../shared/agent/api/hook-output-service.ts';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.ts';
+import { type ReleaseServiceOptions, releaseService } from '../../../shared/agent/api/release-service.ts';
 import {
   agentLimits,
   createNodeAgentApi,
   type Dispatcher,
   maxRequestBytes,
   provisionerOnlyAccess,
-} from '../../../shared/agent/api/service.js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.js';
-import { siteCaService } from '../../../shared/agent/site-ca/service.js';
-import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.js';
-import { type RunningServer, startServer } from '../../../shared/grpc/server/server.js';
+} from '../../../shared/agent/api/service.ts';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.ts';
+import { siteCaService } from '../../../shared/agent/site-ca/service.ts';
+import type { SiteCa } from '../../../shared/agent/site-ca/site-ca.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { TpmServiceService } from '../../../shared/gen/slipway/node/v1/tpm.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { certificateAuthenticator } from '../../../shared/grpc/server/certificate-authenticator.ts';
+import { type RunningServer, startServer } from '../../../shared/grpc/server/server.ts';
 import {
   fixedServerCredentials,
   verifyingServerCredentials,
-} from '../../../shared/grpc/server/server-credentials.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { readWithheldOutput } from '../platform/private-output.js';
-import type { Tpm } from '../tpm/tpm.js';
-import { type JoinServiceOptions, joinService } from './join-service.js';
-import { createTpmApi } from './tpm-service.js';
+} from '../../../shared/grpc/server/server-credentials.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { readWithheldOutput } from '../platform/private-output.ts';
+import type { Tpm } from '../tpm/tpm.ts';
+import { type JoinServiceOptions, joinService } from './join-service.ts';
+import { createTpmApi } from './tpm-service.ts';
 
 /** The boot that serves calls. */
 export interface ServedBoot {

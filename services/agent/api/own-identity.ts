@@ -1,8 +1,8 @@
 // Provides the name and the node key that the node puts into its proofs.
 
-import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { type KeyFingerprint, keyFingerprint } from '../../../shared/trust/node-key.js';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.ts';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { type KeyFingerprint, keyFingerprint } from '../../../shared/trust/node-key.ts';
 
 /**
  * The caller cannot choose these, so it cannot relay a proof for another machine.

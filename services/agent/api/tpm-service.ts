@@ -1,16 +1,16 @@
 // Implements TpmService, through which the node proves that it has its TPM.
 
 import { status } from '@grpc/grpc-js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { TpmServiceServer } from '../../../shared/gen/slipway/node/v1/tpm.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import { parseRunId } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { tpmProof } from '../../../shared/trust/tpm.js';
-import { type Tpm, tpmAlgorithms } from '../tpm/tpm.js';
-import { ownNameAndKey } from './own-identity.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { TpmServiceServer } from '../../../shared/gen/slipway/node/v1/tpm.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import { parseRunId } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { tpmProof } from '../../../shared/trust/tpm.ts';
+import { type Tpm, tpmAlgorithms } from '../tpm/tpm.ts';
+import { ownNameAndKey } from './own-identity.ts';
 
 const maxCredentialBytes = 1_024;
 

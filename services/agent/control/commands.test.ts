@@ -1,8 +1,8 @@
 import { chownSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { resetCommand, statusCommand } from './commands.js';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { resetCommand, statusCommand } from './commands.ts';
 
 test.runIf(process.geteuid?.() === 0)("reset refuses to rewrite another user's state", async () => {
   const harness = new LinuxAgentHarness();

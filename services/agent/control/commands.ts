@@ -1,16 +1,16 @@
 // Implements `slipway agent status` and `slipway agent reset`. Both work whether or not the agent is running.
 
 import { statSync } from 'node:fs';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { messageOf } from '../../../shared/errors.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { printableJson } from '../../../shared/telemetry/printable.js';
-import { CopiedDiskError } from '../copied-disk-error.js';
-import { Tpm } from '../tpm/tpm.js';
-import { ControlSocket, send } from './socket.js';
-import { chooseNode, type NodeSettings, readCopiedDisk, readRefusedCopy } from './starting-node.js';
-import { readState, readStatus, resetState } from './state-dir.js';
-import { type AgentStatus, formatStatus, statusOfCopy } from './status.js';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { printableJson } from '../../../shared/telemetry/printable.ts';
+import { CopiedDiskError } from '../copied-disk-error.ts';
+import { Tpm } from '../tpm/tpm.ts';
+import { ControlSocket, send } from './socket.ts';
+import { chooseNode, type NodeSettings, readCopiedDisk, readRefusedCopy } from './starting-node.ts';
+import { readState, readStatus, resetState } from './state-dir.ts';
+import { type AgentStatus, formatStatus, statusOfCopy } from './status.ts';
 
 /** Returns the text to print. */
 export async function statusCommand(

@@ -3,16 +3,16 @@
 import { existsSync, rmSync, statSync } from 'node:fs';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { syncDirectory } from '../../../shared/files/safe-fs.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.js';
-import { readJournal } from '../platform/journal.js';
-import { withServicePaths } from '../platform/management.js';
-import { type Directories, WritePolicy } from '../platform/write-policy.js';
-import { ControlSocket, send } from './socket.js';
-import { readState } from './state-dir.js';
-import { stateEntries } from './state-entries.js';
+import { syncDirectory } from '../../../shared/files/safe-fs.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { removeDeliveredCredentials, withInstalled } from '../platform/delivered-credentials.ts';
+import { readJournal } from '../platform/journal.ts';
+import { withServicePaths } from '../platform/management.ts';
+import { type Directories, WritePolicy } from '../platform/write-policy.ts';
+import { ControlSocket, send } from './socket.ts';
+import { readState } from './state-dir.ts';
+import { stateEntries } from './state-entries.ts';
 
 const exitPollMs = 100;
 const maxExitPolls = 300;

@@ -1,11 +1,11 @@
 // Implements `slipway agent recover`, which runs early in the boot so that no service starts on half an update.
 
-import { messageOf } from '../../../shared/errors.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { settleFiles } from '../platform/interrupted.js';
-import { readJournal } from '../platform/journal.js';
-import { ControlSocket, send } from './socket.js';
-import { readState } from './state-dir.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { settleFiles } from '../platform/interrupted.ts';
+import { readJournal } from '../platform/journal.ts';
+import { ControlSocket, send } from './socket.ts';
+import { readState } from './state-dir.ts';
 
 /**
  * Completes or undoes the file changes of an interrupted activation. Returns the text to print.

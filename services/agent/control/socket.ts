@@ -5,9 +5,9 @@ import { once } from 'node:events';
 import { chmodSync, closeSync, mkdirSync, openSync, rmSync } from 'node:fs';
 import { connect, createServer, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import type { AgentStatus } from './status.js';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import type { AgentStatus } from './status.ts';
 
 export interface ControlHandlers {
   status(): Promise<AgentStatus>;

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { parseManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { loadAgentConfig } from '../config.js';
-import type { MachineNames } from '../platform/machine-names.js';
-import { chooseNode } from './starting-node.js';
-import { readNodeKey } from './state-dir.js';
+import { parseManagedSettings } from '../../../shared/agent/state/managed-settings.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { loadAgentConfig } from '../config.ts';
+import type { MachineNames } from '../platform/machine-names.ts';
+import { chooseNode } from './starting-node.ts';
+import { readNodeKey } from './state-dir.ts';
 
 interface Naming {
   readonly way: string;

@@ -1,12 +1,12 @@
 // Determines which node the agent starts as, from its settings, its saved state and the machine.
 
-import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
-import { defaultIdentity, isDerivedName } from '../identity.js';
-import { type CopiedDisk, findCopiedDisk } from '../platform/copied-disk.js';
-import { deliveredNames } from '../platform/delivered-names.js';
-import { readJournal } from '../platform/journal.js';
-import { type MachineReader, thisMachine } from '../platform/machine-names.js';
-import { readNodeKey, readState } from './state-dir.js';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.ts';
+import { defaultIdentity, isDerivedName } from '../identity.ts';
+import { type CopiedDisk, findCopiedDisk } from '../platform/copied-disk.ts';
+import { deliveredNames } from '../platform/delivered-names.ts';
+import { readJournal } from '../platform/journal.ts';
+import { type MachineReader, thisMachine } from '../platform/machine-names.ts';
+import { readNodeKey, readState } from './state-dir.ts';
 
 export interface NodeSettings {
   readonly state_dir: string;

@@ -1,17 +1,17 @@
 // Opens the agent's state directory.
 
-import { diskFiles } from '../../../shared/agent/state/files.js';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../../shared/agent/state/manifest.js';
-import { NodeKey } from '../../../shared/agent/state/node-key.js';
-import { type NodeState, withdrawConfiguration } from '../../../shared/agent/state/node-state.js';
-import { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import type { AgentStatus, ProcessStatus } from './status.js';
-import { statusOf } from './status.js';
+import { diskFiles } from '../../../shared/agent/state/files.ts';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../../shared/agent/state/manifest.ts';
+import { NodeKey } from '../../../shared/agent/state/node-key.ts';
+import { type NodeState, withdrawConfiguration } from '../../../shared/agent/state/node-state.ts';
+import { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import type { AgentStatus, ProcessStatus } from './status.ts';
+import { statusOf } from './status.ts';
 
 /** Returns a store that has not been loaded. The node's keys stay in `stateDir` until they are activated. */
 export function newStore(stateDir: string, identity: Identity): NodeStore {

@@ -1,19 +1,19 @@
 // Builds and formats the result of `slipway agent status`.
 
-import { renewalDelayMs } from '../../../shared/agent/state/credential-times.js';
-import type { NodeKey } from '../../../shared/agent/state/node-key.js';
-import type { NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.js';
-import { acceptedUpdate } from '../../../shared/agent/state/update.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { messageOf } from '../../../shared/errors.js';
-import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { UnstoppedService, WithServiceProblems } from '../../../shared/model/installation.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { adviceForCopy, describeCopy } from '../copied-disk-error.js';
-import type { CopiedDisk } from '../platform/copied-disk.js';
+import { renewalDelayMs } from '../../../shared/agent/state/credential-times.ts';
+import type { NodeKey } from '../../../shared/agent/state/node-key.ts';
+import type { NodeState, PendingUpdate } from '../../../shared/agent/state/node-state.ts';
+import { acceptedUpdate } from '../../../shared/agent/state/update.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { UnstoppedService, WithServiceProblems } from '../../../shared/model/installation.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { adviceForCopy, describeCopy } from '../copied-disk-error.ts';
+import type { CopiedDisk } from '../platform/copied-disk.ts';
 
 /** The most recent attempt to report to discovery. */
 export interface LastReport {

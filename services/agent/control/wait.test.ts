@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { CopiedDisk } from '../platform/copied-disk.js';
-import { waitForResult } from './wait.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { CopiedDisk } from '../platform/copied-disk.ts';
+import { waitForResult } from './wait.ts';
 
 const accepted = { discovery: 'site:7410', type: 'STARTUP', time: '' };
 const waiting = {

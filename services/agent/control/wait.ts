@@ -1,18 +1,18 @@
 // Implements `slipway agent wait`, which reports the result of this node's provisioning.
 
 import { setTimeout as delay } from 'node:timers/promises';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { count } from '../../../shared/text.js';
-import type { AgentConfig } from '../config.js';
-import { explainCopy } from '../copied-disk-error.js';
-import { readCredentials } from '../credentials.js';
-import type { CopiedDisk } from '../platform/copied-disk.js';
-import { send } from './socket.js';
-import { readRefusedCopy } from './starting-node.js';
-import { readNodeKey } from './state-dir.js';
-import type { AgentStatus } from './status.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { count } from '../../../shared/text.ts';
+import type { AgentConfig } from '../config.ts';
+import { explainCopy } from '../copied-disk-error.ts';
+import { readCredentials } from '../credentials.ts';
+import type { CopiedDisk } from '../platform/copied-disk.ts';
+import { send } from './socket.ts';
+import { readRefusedCopy } from './starting-node.ts';
+import { readNodeKey } from './state-dir.ts';
+import type { AgentStatus } from './status.ts';
 
 export interface WaitOptions {
   /** The time that an activation takes is not counted, because its hooks have their own limit. */

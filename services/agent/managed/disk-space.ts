@@ -1,8 +1,8 @@
 // Measures the free space for a download, and recognises the errors of a disk.
 
 import { statfsSync } from 'node:fs';
-import { errorCode } from '../../../shared/errors.js';
-import { mebibytes } from '../../../shared/model/agent-upgrade.js';
+import { errorCode } from '../../../shared/errors.ts';
+import { mebibytes } from '../../../shared/model/agent-upgrade.ts';
 
 const diskErrorCodes = ['ENOSPC', 'EDQUOT', 'EFBIG', 'EROFS', 'EIO'];
 /**

@@ -6,13 +6,13 @@ import { createServer, type RequestListener } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { isNewer } from '../../../shared/model/agent-upgrade.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { installArchive } from './download.js';
-import { versionAt } from './versions.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { isNewer } from '../../../shared/model/agent-upgrade.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { installArchive } from './download.ts';
+import { versionAt } from './versions.ts';
 
 function archiveOf(version: string, content: Buffer = Buffer.of()): Buffer {
   const tree = temporaryDirectory();

@@ -4,12 +4,12 @@ import { createHash } from 'node:crypto';
 import { createReadStream } from 'node:fs';
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { messageOf } from '../../../shared/errors.js';
-import { syncDirectory } from '../../../shared/files/safe-fs.js';
-import { counted } from '../../../shared/text.js';
-import { freeBytes, isDiskError, NoSpaceError } from './disk-space.js';
-import { InterruptedError, Transfer, type TransferOptions } from './transfer.js';
-import { downloadDirectoryOf, versionAt } from './versions.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { syncDirectory } from '../../../shared/files/safe-fs.ts';
+import { counted } from '../../../shared/text.ts';
+import { freeBytes, isDiskError, NoSpaceError } from './disk-space.ts';
+import { InterruptedError, Transfer, type TransferOptions } from './transfer.ts';
+import { downloadDirectoryOf, versionAt } from './versions.ts';
 
 export interface Archive {
   readonly version: string;

@@ -4,11 +4,11 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { Downloader } from './downloader.js';
-import { Versions } from './versions.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { Downloader } from './downloader.ts';
+import { Versions } from './versions.ts';
 
 /** Returns a downloader, and a server that sends a wrong archive for every path. */
 async function open() {

@@ -1,13 +1,13 @@
 // Runs one download at a time in the background, so that the node keeps checking in and renewing its credentials.
 
-import { raceAbort, type Timer } from '../../../shared/async/clock.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { messageOf } from '../../../shared/errors.js';
-import { type DownloadProgress, downloadReportMs } from '../../../shared/model/agent-upgrade.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { type Archive, installArchive, nameOf } from './download.js';
-import type { GetOptions } from './http-get.js';
-import { type Versions, versionAt } from './versions.js';
+import { raceAbort, type Timer } from '../../../shared/async/clock.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { type DownloadProgress, downloadReportMs } from '../../../shared/model/agent-upgrade.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { type Archive, installArchive, nameOf } from './download.ts';
+import type { GetOptions } from './http-get.ts';
+import { type Versions, versionAt } from './versions.ts';
 
 /** An archive and its place among the node's versions. */
 export interface Target extends Archive {

@@ -9,11 +9,11 @@ import {
   connectThrough,
   type HttpProxy,
   proxyHeaders,
-} from '../../../shared/agent/call-home/connect-proxy.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { type HttpRequest, sendRequest } from '../../../shared/http/request.js';
-import { parseHostPort } from '../../../shared/net/addresses.js';
-import { readSystemCas } from '../../../shared/tls/system-cas.js';
+} from '../../../shared/agent/call-home/connect-proxy.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { type HttpRequest, sendRequest } from '../../../shared/http/request.ts';
+import { parseHostPort } from '../../../shared/net/addresses.ts';
+import { readSystemCas } from '../../../shared/tls/system-cas.ts';
 
 export interface GetOptions {
   readonly proxy: HttpProxy | undefined;

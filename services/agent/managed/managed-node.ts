@@ -1,29 +1,29 @@
 // Applies the settings that a site chooses for a managed node: its discovery addresses and its agent's version.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.js';
+import type { HttpProxy } from '../../../shared/agent/call-home/connect-proxy.ts';
 import type {
   AgentRelease,
   Architecture,
   ManagedSettings,
-} from '../../../shared/agent/state/managed-settings.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { upgradeFailedPrefix } from '../../../shared/model/activation-failure.js';
+} from '../../../shared/agent/state/managed-settings.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { upgradeFailedPrefix } from '../../../shared/model/activation-failure.ts';
 import {
   type DownloadProgress,
   fallbackMessage,
   maxFailedStarts,
-} from '../../../shared/model/agent-upgrade.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { readJournal, writeJournal } from '../platform/journal.js';
-import type { Management } from '../platform/management.js';
-import { probeUntil } from '../platform/reconnect.js';
-import { Downloader, type Target } from './downloader.js';
-import { tryVersion } from './trial.js';
-import { type Versions, versionAt } from './versions.js';
+} from '../../../shared/model/agent-upgrade.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { readJournal, writeJournal } from '../platform/journal.ts';
+import type { Management } from '../platform/management.ts';
+import { probeUntil } from '../platform/reconnect.ts';
+import { Downloader, type Target } from './downloader.ts';
+import { tryVersion } from './trial.ts';
+import { type Versions, versionAt } from './versions.ts';
 
 interface Settings {
   readonly discovery: readonly string[];

@@ -1,8 +1,8 @@
 // Entry point for the package's launcher: prints the launcher of the downloaded version that should run, if there is one.
 // It receives the agent's arguments.
 
-import { messageOf } from '../../../shared/errors.js';
-import { launcherAt, Versions } from './versions.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { launcherAt, Versions } from './versions.ts';
 
 const versions = Versions.ofThisProcess();
 const isDaemon = /^(?:--config[=\0][^\0]*)?$/.test(process.argv.slice(2).join('\0'));

@@ -2,12 +2,12 @@ import { EventEmitter } from 'node:events';
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { CopiedDiskError } from '../copied-disk-error.js';
-import { guardExit, guardStart } from './start-guard.js';
-import { Versions, versionAt } from './versions.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { CopiedDiskError } from '../copied-disk-error.ts';
+import { guardExit, guardStart } from './start-guard.ts';
+import { Versions, versionAt } from './versions.ts';
 
 function install(prefix: string, version: string): string {
   for (const folder of ['bin', 'lib/slipway-agent']) mkdirSync(join(prefix, folder), { recursive: true });

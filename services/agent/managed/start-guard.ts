@@ -1,9 +1,9 @@
 // Records whether a downloaded version is stable, so that the launcher can fall back to the previous one.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
-import { provingMs } from '../../../shared/model/agent-upgrade.js';
-import { CopiedDiskError } from '../copied-disk-error.js';
-import type { Versions } from './versions.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
+import { provingMs } from '../../../shared/model/agent-upgrade.ts';
+import { CopiedDiskError } from '../copied-disk-error.ts';
+import type { Versions } from './versions.ts';
 
 interface Progress {
   /** Undefined until a boot has started. */

@@ -3,11 +3,11 @@
 import { type FileHandle, open } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { dirname } from 'node:path';
-import { sleep } from '../../../shared/async/clock.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { type DownloadProgress, describeProgress } from '../../../shared/model/agent-upgrade.js';
-import { freeBytes, isDiskError, NoSpaceError } from './disk-space.js';
-import { type GetOptions, httpGet, PermanentError } from './http-get.js';
+import { sleep } from '../../../shared/async/clock.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { type DownloadProgress, describeProgress } from '../../../shared/model/agent-upgrade.ts';
+import { freeBytes, isDiskError, NoSpaceError } from './disk-space.ts';
+import { type GetOptions, httpGet, PermanentError } from './http-get.ts';
 
 export interface TransferOptions extends GetOptions {
   readonly onProgress?: (progress: DownloadProgress) => void;

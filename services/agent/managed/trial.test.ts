@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { trialRegistry, tryVersion } from './trial.js';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { trialRegistry, tryVersion } from './trial.ts';
 
 const minute = 60_000;
 

@@ -6,15 +6,15 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
-import type { Registry } from '../../../shared/agent/reports/report.js';
-import { stagingDirectory, stagingPrefix } from '../../../shared/agent/state/layout.js';
-import { type Clock, raceAbort, sleep, waitAtMost } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { stateEntries } from '../control/state-entries.js';
-import { OutputFile } from '../platform/hook-output.js';
-import { killGroup } from '../platform/process-group.js';
-import { launcherAt } from './versions.js';
+import type { Registry } from '../../../shared/agent/reports/report.ts';
+import { stagingDirectory, stagingPrefix } from '../../../shared/agent/state/layout.ts';
+import { type Clock, raceAbort, sleep, waitAtMost } from '../../../shared/async/clock.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { stateEntries } from '../control/state-entries.ts';
+import { OutputFile } from '../platform/hook-output.ts';
+import { killGroup } from '../platform/process-group.ts';
+import { launcherAt } from './versions.ts';
 
 export const trialVariable = 'SLIPWAY_AGENT_TRIAL';
 

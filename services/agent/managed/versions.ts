@@ -22,12 +22,12 @@ import {
 } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { replaceFileSync } from '../../../shared/files/replace-file.js';
-import { syncDirectory } from '../../../shared/files/safe-fs.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
-import { tryParseJson } from '../../../shared/json.js';
-import { isNewer, maxFailedStarts } from '../../../shared/model/agent-upgrade.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { replaceFileSync } from '../../../shared/files/replace-file.ts';
+import { syncDirectory } from '../../../shared/files/safe-fs.ts';
+import { readOrEmpty } from '../../../shared/files/text-file.ts';
+import { tryParseJson } from '../../../shared/json.ts';
+import { isNewer, maxFailedStarts } from '../../../shared/model/agent-upgrade.ts';
 
 const home = 'lib/slipway-agent';
 

@@ -1,12 +1,12 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ConfigError } from '../../../shared/config-error.js';
-import { makeAuthority } from '../../../test/support/certificates.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { loadAgentConfig } from '../config.js';
-import { WritePolicy } from '../platform/write-policy.js';
-import { checkAgent } from './check.js';
+import type { ConfigError } from '../../../shared/config-error.ts';
+import { makeAuthority } from '../../../test/support/certificates.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { loadAgentConfig } from '../config.ts';
+import { WritePolicy } from '../platform/write-policy.ts';
+import { checkAgent } from './check.ts';
 
 function token(claims: object = {}): string {
   const encode = (value: object) => Buffer.from(JSON.stringify(value)).toString('base64url');

@@ -1,20 +1,20 @@
 // Checks a configuration the way the agent does at start, without changing anything.
 
 import { existsSync, statSync } from 'node:fs';
-import { readStatedTrust } from '../../../shared/agent/site-ca/stated-trust.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { findProcessProblems } from '../../../shared/process/preflight.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.js';
-import { chooseNode } from '../control/starting-node.js';
-import { readNodeKey } from '../control/state-dir.js';
-import { CopiedDiskError } from '../copied-disk-error.js';
-import { type Credentials, readCredentials } from '../credentials.js';
-import { readCustomFacts } from '../platform/custom-facts.js';
-import { findDirectoryProblem } from '../platform/paths.js';
-import { WritePolicy } from '../platform/write-policy.js';
+import { readStatedTrust } from '../../../shared/agent/site-ca/stated-trust.ts';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { findProcessProblems } from '../../../shared/process/preflight.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { type AgentConfig, defaultListen, loadAgentConfig } from '../config.ts';
+import { chooseNode } from '../control/starting-node.ts';
+import { readNodeKey } from '../control/state-dir.ts';
+import { CopiedDiskError } from '../copied-disk-error.ts';
+import { type Credentials, readCredentials } from '../credentials.ts';
+import { readCustomFacts } from '../platform/custom-facts.ts';
+import { findDirectoryProblem } from '../platform/paths.ts';
+import { WritePolicy } from '../platform/write-policy.ts';
 
 /** @throws ConfigError */
 export async function checkAgent(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.ts';
 
 const lookupTimeoutMs = 5_000;
 /** chown takes the next higher ID to mean "unchanged". */

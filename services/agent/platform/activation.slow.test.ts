@@ -1,9 +1,9 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
-import { resetState } from '../control/state-dir.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.ts';
+import { resetState } from '../control/state-dir.ts';
 
 const wait = { timeout: 30_000 };
 const trace = (harness: LinuxAgentHarness) =>

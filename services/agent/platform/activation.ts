@@ -6,25 +6,25 @@
 // runs the hooks.
 
 import { rmSync } from 'node:fs';
-import { stagingDirectory } from '../../../shared/agent/state/layout.js';
+import { stagingDirectory } from '../../../shared/agent/state/layout.ts';
 import {
   type CommittedConfiguration,
   failActivation,
   type PendingUpdate,
-} from '../../../shared/agent/state/node-state.js';
-import type { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { completeStart } from '../../../shared/agent/state/start.js';
-import { promoteUpdate } from '../../../shared/agent/state/update.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
+} from '../../../shared/agent/state/node-state.ts';
+import type { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { completeStart } from '../../../shared/agent/state/start.ts';
+import { promoteUpdate } from '../../../shared/agent/state/update.ts';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
 import {
   maxActivationMessageBytes,
   rollbackFailedPrefix,
   rollbackIncompletePrefix,
-} from '../../../shared/model/activation-failure.js';
-import { clip, keepEnds } from '../../../shared/text.js';
-import { recordedRun } from './compat/older-progress.js';
-import { withInstalled } from './delivered-credentials.js';
-import { type Failure, failureOf, maxSummaryBytes } from './failure-text.js';
+} from '../../../shared/model/activation-failure.ts';
+import { clip, keepEnds } from '../../../shared/text.ts';
+import { recordedRun } from './compat/older-progress.ts';
+import { withInstalled } from './delivered-credentials.ts';
+import { type Failure, failureOf, maxSummaryBytes } from './failure-text.ts';
 import {
   backupDirectory,
   discardDisplaced,
@@ -34,21 +34,21 @@ import {
   prepareFiles,
   restoreFiles,
   type WarnAbout,
-} from './file-transaction.js';
-import { retireFormerNode } from './former-node.js';
-import { HookRunner } from './hook-runner.js';
-import { awaitingActivation, nextStepOf } from './interrupted.js';
-import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.js';
-import { readMachineId } from './machine-id.js';
-import { type Management, withServicePaths } from './management.js';
-import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.js';
-import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.js';
-import { lstatIfExists } from './paths.js';
-import { ProgressFile, removeProgressFiles } from './progress-file.js';
-import { awaitReconnect } from './reconnect.js';
-import { ServiceRun, type ServiceRunOptions } from './service-run.js';
-import { Targets } from './targets.js';
-import { type Directories, WritePolicy } from './write-policy.js';
+} from './file-transaction.ts';
+import { retireFormerNode } from './former-node.ts';
+import { HookRunner } from './hook-runner.ts';
+import { awaitingActivation, nextStepOf } from './interrupted.ts';
+import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.ts';
+import { readMachineId } from './machine-id.ts';
+import { type Management, withServicePaths } from './management.ts';
+import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.ts';
+import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.ts';
+import { lstatIfExists } from './paths.ts';
+import { ProgressFile, removeProgressFiles } from './progress-file.ts';
+import { awaitReconnect } from './reconnect.ts';
+import { ServiceRun, type ServiceRunOptions } from './service-run.ts';
+import { Targets } from './targets.ts';
+import { type Directories, WritePolicy } from './write-policy.ts';
 
 export interface ActivationOptions extends ServiceRunOptions {
   readonly directories: Directories;

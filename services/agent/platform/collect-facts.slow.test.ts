@@ -2,9 +2,9 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeArgsFor } from '../../../shared/process/node-args.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { readOsRelease } from './os-release.js';
+import { nodeArgsFor } from '../../../shared/process/node-args.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { readOsRelease } from './os-release.ts';
 
 const collector = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')];
 const hasNamespaces = spawnSync('sh', ['-c', 'unshare -mn ip link add eno1 type veth']).status === 0;

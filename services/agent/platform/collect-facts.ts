@@ -7,10 +7,10 @@ import * as os from 'node:os';
 import { blockDevices } from 'systeminformation/linux/block-devices';
 import { cpu } from 'systeminformation/linux/cpu';
 import { system } from 'systeminformation/linux/system';
-import { ignoreReloadSignals } from '../../../shared/process/early-signals.js';
-import { readMachineId } from './machine-id.js';
-import { readInterfaces } from './network-facts.js';
-import { readOsRelease } from './os-release.js';
+import { ignoreReloadSignals } from '../../../shared/process/early-signals.ts';
+import { readMachineId } from './machine-id.ts';
+import { readInterfaces } from './network-facts.ts';
+import { readOsRelease } from './os-release.ts';
 
 ignoreReloadSignals(process);
 

@@ -1,8 +1,8 @@
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { isInContainer } from './container.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { isInContainer } from './container.ts';
 
 const initial = { pid: 'pid:[4026531836]', uts: 'uts:[4026531838]' };
 const own = { pid: 'pid:[4026532201]', uts: 'uts:[4026532199]' };

@@ -2,7 +2,7 @@
 
 import { existsSync, readFileSync, readlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { ignoreErrors } from '../../../shared/errors.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
 
 /** The kernel gives its initial namespaces fixed numbers. */
 const initialNamespaces = { pid: 'pid:[4026531836]', uts: 'uts:[4026531838]' };

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { findCopiedDisk, recordMachine } from './copied-disk.js';
-import { type Journal, readJournal } from './journal.js';
-import type { Machine } from './machine-names.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { findCopiedDisk, recordMachine } from './copied-disk.ts';
+import { type Journal, readJournal } from './journal.ts';
+import type { Machine } from './machine-names.ts';
 
 const identity = 'web-1.example.net' as Identity;
 const uuid = 'd0df4c54-4ecb-4a4b-9954-5bdf3ed5c3b8';

@@ -8,10 +8,10 @@
 
 import { createHmac } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { Identity } from '../../../shared/model/identity.js';
-import { normaliseFirmwareUuid } from './firmware-uuid.js';
-import { type Journal, type MachineRecord, readJournal, writeJournal } from './journal.js';
-import { isSameHost, type Machine, usableName } from './machine-names.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { normaliseFirmwareUuid } from './firmware-uuid.ts';
+import { type Journal, type MachineRecord, readJournal, writeJournal } from './journal.ts';
+import { isSameHost, type Machine, usableName } from './machine-names.ts';
 
 export type MachineMark = 'MACHINE_ID' | 'HOST_NAME' | 'FIRMWARE_UUID';
 

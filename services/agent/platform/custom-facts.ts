@@ -3,9 +3,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
-import { whitespaceProblems } from '../../../shared/config/whitespace.js';
-import { messageOf } from '../../../shared/errors.js';
-import { readTextFile } from '../../../shared/files/text-file.js';
+import { whitespaceProblems } from '../../../shared/config/whitespace.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { readTextFile } from '../../../shared/files/text-file.ts';
 
 export type FactMap = Map<string, unknown>;
 

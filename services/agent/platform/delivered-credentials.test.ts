@@ -10,11 +10,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { identity } from '../../../test/support/node-events.js';
-import { forgetCommand } from '../control/forget.js';
-import { readJournal, writeJournal } from './journal.js';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { identity } from '../../../test/support/node-events.ts';
+import { forgetCommand } from '../control/forget.ts';
+import { readJournal, writeJournal } from './journal.ts';
 
 const privateKey = '-----BEGIN PRIVATE KEY-----\n';
 

@@ -2,14 +2,14 @@
 
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.js';
-import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.js';
-import { maxFileBytes } from '../../../shared/files/text-file.js';
-import type { Journal } from './journal.js';
-import { restorableOriginals, restoreOriginal } from './originals.js';
-import { canonicalPath, lstatIfExists } from './paths.js';
-import { Targets } from './targets.js';
-import { type Directories, WritePolicy } from './write-policy.js';
+import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
+import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
+import { maxFileBytes } from '../../../shared/files/text-file.ts';
+import type { Journal } from './journal.ts';
+import { restorableOriginals, restoreOriginal } from './originals.ts';
+import { canonicalPath, lstatIfExists } from './paths.ts';
+import { Targets } from './targets.ts';
+import { type Directories, WritePolicy } from './write-policy.ts';
 
 const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
 

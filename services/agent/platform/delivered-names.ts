@@ -7,19 +7,19 @@
 
 import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { NodeState } from '../../../shared/agent/state/node-state.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { readCredentialFile } from './installed-files.js';
-import { awaitingActivation } from './interrupted.js';
-import { type Journal, readJournal, writeJournal } from './journal.js';
+import type { NodeState } from '../../../shared/agent/state/node-state.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { readCredentialFile } from './installed-files.ts';
+import { awaitingActivation } from './interrupted.ts';
+import { type Journal, readJournal, writeJournal } from './journal.ts';
 import {
   hasName,
   hostnameFile,
   type MachineNames,
   namesInHostnameFile,
   usableName,
-} from './machine-names.js';
-import { resolvableDirectories } from './write-policy.js';
+} from './machine-names.ts';
+import { resolvableDirectories } from './write-policy.ts';
 
 type Snapshot = NonNullable<Journal['names_before']>;
 

@@ -2,12 +2,12 @@
 
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { type FileChange, owns, type Service } from '../../../shared/agent/services/change.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { isTemporaryName } from './file-transaction.js';
-import type { HookRun, Journal, Transaction } from './journal.js';
-import { lstatIfExists } from './paths.js';
+import { type FileChange, owns, type Service } from '../../../shared/agent/services/change.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { isTemporaryName } from './file-transaction.ts';
+import type { HookRun, Journal, Transaction } from './journal.ts';
+import { lstatIfExists } from './paths.ts';
 
 type Files = Pick<Transaction, 'changes' | 'displaced' | 'directories'>;
 

@@ -3,12 +3,12 @@
 import { readdir } from 'node:fs/promises';
 import { hostname, networkInterfaces } from 'node:os';
 import { join } from 'node:path';
-import { digestOfFacts } from '../../../shared/agent/core/inventory.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { TokenBucket } from '../../../shared/async/token-bucket.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { versionOf } from '../../../shared/files/file-version.js';
-import { type FactsSettings, readFactsJson } from './facts.js';
+import { digestOfFacts } from '../../../shared/agent/core/inventory.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { TokenBucket } from '../../../shared/async/token-bucket.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { versionOf } from '../../../shared/files/file-version.ts';
+import { type FactsSettings, readFactsJson } from './facts.ts';
 
 const maxAgeMs = 3_600_000;
 /** The interfaces of a container host change all the time. */

@@ -3,9 +3,9 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { release, totalmem } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { readCustomFacts, stringifyFacts } from './custom-facts.js';
-import { collectFacts, readFactsJson } from './facts.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { readCustomFacts, stringifyFacts } from './custom-facts.ts';
+import { collectFacts, readFactsJson } from './facts.ts';
 
 function directoryWith(files: Record<string, string | Buffer>): string {
   const directory = temporaryDirectory();

@@ -2,9 +2,9 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { nodeArgsFor } from '../../../shared/process/node-args.js';
-import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.js';
-import { killGroup } from './process-group.js';
+import { nodeArgsFor } from '../../../shared/process/node-args.ts';
+import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.ts';
+import { killGroup } from './process-group.ts';
 
 export interface FactsSettings {
   readonly labels: Readonly<Record<string, string>>;

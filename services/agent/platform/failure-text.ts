@@ -3,9 +3,9 @@
 import {
   type ActivationFailure,
   maxActivationMessageBytes,
-} from '../../../shared/model/activation-failure.js';
-import { clip, lastBytes } from '../../../shared/text.js';
-import type { HookName, HookResult, Hooks } from './hooks.js';
+} from '../../../shared/model/activation-failure.ts';
+import { clip, lastBytes } from '../../../shared/text.ts';
+import type { HookName, HookResult, Hooks } from './hooks.ts';
 
 export const maxSummaryBytes = 512;
 

@@ -11,11 +11,11 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
-import { readState } from '../control/state-dir.js';
-import { planFiles } from './file-plan.js';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.ts';
+import { readState } from '../control/state-dir.ts';
+import { planFiles } from './file-plan.ts';
 
 const isRoot = process.geteuid?.() === 0;
 

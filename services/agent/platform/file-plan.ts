@@ -2,17 +2,17 @@
 
 import { statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.js';
-import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.js';
-import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.js';
-import { keyFilesOf } from '../../../shared/agent/state/key-files.js';
-import { messageOf } from '../../../shared/errors.js';
-import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.js';
-import { Accounts, mayAssign } from './accounts.js';
-import { readJournal } from './journal.js';
-import { linksIn, nearestExisting } from './paths.js';
-import { Targets } from './targets.js';
-import { type Directories, WritePolicy } from './write-policy.js';
+import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.ts';
+import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.ts';
+import type { DirectoryPlan, FileContent } from '../../../shared/agent/state/files.ts';
+import { keyFilesOf } from '../../../shared/agent/state/key-files.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.ts';
+import { Accounts, mayAssign } from './accounts.ts';
+import { readJournal } from './journal.ts';
+import { linksIn, nearestExisting } from './paths.ts';
+import { Targets } from './targets.ts';
+import { type Directories, WritePolicy } from './write-policy.ts';
 
 /** More violations would only lengthen the error message. */
 const maxViolations = 10;

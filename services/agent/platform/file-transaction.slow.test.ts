@@ -2,8 +2,8 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { chmodSync, chownSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { mayMount, SmallDisk } from '../../../test/support/small-disk.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { mayMount, SmallDisk } from '../../../test/support/small-disk.ts';
 
 const isRoot = process.geteuid?.() === 0;
 const hasTools = spawnSync('sh', ['-c', 'command -v setfacl && command -v setfattr']).status === 0;

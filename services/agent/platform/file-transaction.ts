@@ -25,10 +25,10 @@ import {
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.js';
-import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { withoutGroupAccess } from '../../../shared/files/metadata.js';
+import { stagedPath, stateDirectory } from '../../../shared/agent/state/layout.ts';
+import type { CommittedConfiguration, ManifestFile } from '../../../shared/agent/state/node-state.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { withoutGroupAccess } from '../../../shared/files/metadata.ts';
 import {
   type Attributes,
   createFile,
@@ -39,14 +39,14 @@ import {
   type Warn,
   withPinnedParent,
   withRegularFile,
-} from '../../../shared/files/safe-fs.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
-import type { Journal, Original, Override, Transaction } from './journal.js';
-import { readOriginal } from './originals.js';
-import { planOverrides, resetValues } from './overrides.js';
-import { lstatIfExists, missingDirectories } from './paths.js';
-import type { Targets } from './targets.js';
+} from '../../../shared/files/safe-fs.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.ts';
+import type { Journal, Original, Override, Transaction } from './journal.ts';
+import { readOriginal } from './originals.ts';
+import { planOverrides, resetValues } from './overrides.ts';
+import { lstatIfExists, missingDirectories } from './paths.ts';
+import type { Targets } from './targets.ts';
 
 /** Returns the function that receives the reasons why a file lost some of its metadata. */
 export type WarnAbout = (path: string) => Warn;

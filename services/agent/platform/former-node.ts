@@ -1,16 +1,16 @@
 // Removes the credentials of a disk's former node, and stops the services that use them. The journal is written before
 // each hook, so that it runs at most once, even if it reboots the machine.
 
-import { findService, hasHook, owns, type Service } from '../../../shared/agent/services/change.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { removeDeliveredCredentials } from './delivered-credentials.js';
-import type { HookRunner } from './hook-runner.js';
-import type { Journal, JournalAccess } from './journal.js';
-import { remainingOverrides } from './overrides.js';
-import { lstatIfExists } from './paths.js';
-import { removeHookLogs } from './private-output.js';
-import { nodeService, type OwnServices, servicesOf } from './service.js';
-import type { Directories } from './write-policy.js';
+import { findService, hasHook, owns, type Service } from '../../../shared/agent/services/change.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { removeDeliveredCredentials } from './delivered-credentials.ts';
+import type { HookRunner } from './hook-runner.ts';
+import type { Journal, JournalAccess } from './journal.ts';
+import { remainingOverrides } from './overrides.ts';
+import { lstatIfExists } from './paths.ts';
+import { removeHookLogs } from './private-output.ts';
+import { nodeService, type OwnServices, servicesOf } from './service.ts';
+import type { Directories } from './write-policy.ts';
 
 export interface FormerNodeOptions {
   readonly directories: Directories;

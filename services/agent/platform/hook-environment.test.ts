@@ -1,6 +1,6 @@
 import { userInfo } from 'node:os';
 import { expect, test } from 'vitest';
-import { hookEnvironment } from './hook-environment.js';
+import { hookEnvironment } from './hook-environment.ts';
 
 test("adds the user's home and name, and keeps values that are set", () => {
   const { homedir, username } = userInfo();

@@ -1,7 +1,7 @@
 // Captures the output of a hook in a file of bounded size.
 
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync } from 'node:fs';
-import { lastBytes } from '../../../shared/text.js';
+import { lastBytes } from '../../../shared/text.ts';
 
 /** Leaves room for a description within the 2,048 bytes of an activation failure. */
 const maxOutputBytes = 1_500;

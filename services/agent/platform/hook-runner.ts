@@ -5,19 +5,19 @@
 // there is no check, or the hook was killed without a reboot, the activation continues and the service counts as
 // unverified.
 
-import { type Service, stopHookOf } from '../../../shared/agent/services/change.js';
-import type { StepRunner } from '../../../shared/agent/services/run-plan.js';
-import type { HookStep, Result } from '../../../shared/agent/services/step.js';
-import { sleep } from '../../../shared/async/clock.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { nodeHooksName } from '../../../shared/model/installation.js';
-import { describeFailure } from './failure-text.js';
-import type { HookVariables } from './hook-environment.js';
-import { type HookResult, Hooks, type HooksOptions } from './hooks.js';
-import type { JournalAccess } from './journal.js';
-import { killGroup } from './process-group.js';
-import { machineStart, ProgressFile, recordProgress } from './progress-file.js';
-import { type ReconnectOptions, staysConnected } from './reconnect.js';
+import { type Service, stopHookOf } from '../../../shared/agent/services/change.ts';
+import type { StepRunner } from '../../../shared/agent/services/run-plan.ts';
+import type { HookStep, Result } from '../../../shared/agent/services/step.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { nodeHooksName } from '../../../shared/model/installation.ts';
+import { describeFailure } from './failure-text.ts';
+import type { HookVariables } from './hook-environment.ts';
+import { type HookResult, Hooks, type HooksOptions } from './hooks.ts';
+import type { JournalAccess } from './journal.ts';
+import { killGroup } from './process-group.ts';
+import { machineStart, ProgressFile, recordProgress } from './progress-file.ts';
+import { type ReconnectOptions, staysConnected } from './reconnect.ts';
 
 export interface HookRunnerOptions extends ReconnectOptions {
   readonly hookOptions: HooksOptions;

@@ -4,13 +4,13 @@ import { spawn } from 'node:child_process';
 import { type EventEmitter, once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { messageOf } from '../../../shared/errors.js';
-import { maskFailure } from '../../../shared/masking/failure-message.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { OutputFile } from './hook-output.js';
-import { killGroup } from './process-group.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { maskFailure } from '../../../shared/masking/failure-message.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { OutputFile } from './hook-output.ts';
+import { killGroup } from './process-group.ts';
 
 export type HookName = 'activate' | 'check' | 'rollback' | 'deactivate' | 'upgrade';
 

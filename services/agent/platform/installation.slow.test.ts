@@ -2,13 +2,13 @@ import { execFileSync } from 'node:child_process';
 import { appendFileSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { digestOfFacts } from '../../../shared/agent/core/inventory.js';
-import { inferCredentialFiles } from '../../../shared/agent/state/credential-files.js';
-import { boundCall, deliver } from '../../../test/support/agent-updates.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { FactsWatch } from './facts-watch.js';
+import { digestOfFacts } from '../../../shared/agent/core/inventory.ts';
+import { inferCredentialFiles } from '../../../shared/agent/state/credential-files.ts';
+import { boundCall, deliver } from '../../../test/support/agent-updates.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { FactsWatch } from './facts-watch.ts';
 
 async function enrolled() {
   const node = new LinuxAgentHarness();

@@ -3,8 +3,8 @@
 import { hash } from 'node:crypto';
 import { constants, open } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
-import { isMissing } from '../../../shared/agent/state/missing.js';
-import { versionOf } from '../../../shared/files/file-version.js';
+import { isMissing } from '../../../shared/agent/state/missing.ts';
+import { versionOf } from '../../../shared/files/file-version.ts';
 
 /** No configuration has more content. */
 const maxBytes = 20 * 2 ** 20;

@@ -4,12 +4,12 @@ import type {
   CommittedConfiguration,
   NodeState,
   PendingUpdate,
-} from '../../../shared/agent/state/node-state.js';
-import { acceptedUpdate } from '../../../shared/agent/state/update.js';
-import { messageOf } from '../../../shared/errors.js';
-import { installFiles, restoreFiles, type WarnAbout } from './file-transaction.js';
-import type { Transaction } from './journal.js';
-import { ProgressFile } from './progress-file.js';
+} from '../../../shared/agent/state/node-state.ts';
+import { acceptedUpdate } from '../../../shared/agent/state/update.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { installFiles, restoreFiles, type WarnAbout } from './file-transaction.ts';
+import type { Transaction } from './journal.ts';
+import { ProgressFile } from './progress-file.ts';
 
 /** Returns the configuration or update that awaits activation. */
 export function awaitingActivation(state: NodeState): CommittedConfiguration | PendingUpdate | undefined {

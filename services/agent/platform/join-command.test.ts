@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { runJoinCommand } from './join-command.js';
+import { runJoinCommand } from './join-command.ts';
 
 const jwt = `eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJpLTEifQ.${'s'.repeat(86)}`;
 

@@ -3,14 +3,14 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable } from 'node:stream';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { messageOf } from '../../../shared/errors.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import { clip } from '../../../shared/text.js';
-import { compactJwtPattern, joinCommandTimeoutMs, maxJoinJwtBytes } from '../../../shared/trust/join.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { hookEnvironment } from './hook-environment.js';
-import { killGroup } from './process-group.js';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import { clip } from '../../../shared/text.ts';
+import { compactJwtPattern, joinCommandTimeoutMs, maxJoinJwtBytes } from '../../../shared/trust/join.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { hookEnvironment } from './hook-environment.ts';
+import { killGroup } from './process-group.ts';
 
 export interface JoinCommand {
   readonly command: string;

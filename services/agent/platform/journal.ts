@@ -3,15 +3,15 @@
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import * as z from 'zod';
-import { serviceHooks } from '../../../shared/agent/services/change.js';
-import { outcomes } from '../../../shared/agent/services/step.js';
-import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { replaceFileSync } from '../../../shared/files/replace-file.js';
-import { activationCauseSchema } from '../../../shared/model/activation-failure.js';
-import { attributeNames } from '../../../shared/model/attribute-resets.js';
-import { serviceProblems } from '../../../shared/model/installation.js';
-import { StartError } from '../../../shared/process/start-error.js';
+import { serviceHooks } from '../../../shared/agent/services/change.ts';
+import { outcomes } from '../../../shared/agent/services/step.ts';
+import { type ManagedServices, storedSettingsSchema } from '../../../shared/agent/state/managed-settings.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { replaceFileSync } from '../../../shared/files/replace-file.ts';
+import { activationCauseSchema } from '../../../shared/model/activation-failure.ts';
+import { attributeNames } from '../../../shared/model/attribute-resets.ts';
+import { serviceProblems } from '../../../shared/model/installation.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
 
 /** A file as it was before Slipway first replaced it. */
 const originalSchema = z.object({

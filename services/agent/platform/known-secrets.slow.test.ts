@@ -1,12 +1,12 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { reportedFailure } from '../../../shared/agent/state/known-secrets.js';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { readState } from '../control/state-dir.js';
+import { reportedFailure } from '../../../shared/agent/state/known-secrets.ts';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { readState } from '../control/state-dir.ts';
 
 /** The service `app` has the secret. The hooks of `worker` print every value that its file has ever had. */
 class Node extends LinuxAgentHarness {

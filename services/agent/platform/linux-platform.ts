@@ -1,30 +1,30 @@
 // Implements the agent's platform for a real Linux machine.
 
 import { basename, join, resolve } from 'node:path';
-import type { Facts } from '../../../shared/agent/core/inventory.js';
-import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
-import { UpgradeError } from '../../../shared/agent/core/refusal.js';
-import { reviewSecrets } from '../../../shared/agent/state/known-secrets.js';
+import type { Facts } from '../../../shared/agent/core/inventory.ts';
+import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.ts';
+import { UpgradeError } from '../../../shared/agent/core/refusal.ts';
+import { reviewSecrets } from '../../../shared/agent/state/known-secrets.ts';
 import {
   csrFile,
   csrKeyFile,
   seedFile,
   settingsFile,
   sslFolder,
-} from '../../../shared/agent/state/layout.js';
-import { type ManagedSettings, servicePaths } from '../../../shared/agent/state/managed-settings.js';
+} from '../../../shared/agent/state/layout.ts';
+import { type ManagedSettings, servicePaths } from '../../../shared/agent/state/managed-settings.ts';
 import {
   type CommittedConfiguration,
   configurationIdOf,
   initialState,
   type NodeState,
   withdrawConfiguration,
-} from '../../../shared/agent/state/node-state.js';
-import type { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { acceptedUpdate } from '../../../shared/agent/state/update.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { boundEarlierAttributes, type EarlierAttributes } from '../../../shared/model/attribute-resets.js';
+} from '../../../shared/agent/state/node-state.ts';
+import type { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { acceptedUpdate } from '../../../shared/agent/state/update.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { boundEarlierAttributes, type EarlierAttributes } from '../../../shared/model/attribute-resets.ts';
 import {
   type FileOrigins,
   type FileRules,
@@ -32,36 +32,36 @@ import {
   fileOriginsSchema,
   fileRulesSchema,
   lacksUndo,
-} from '../../../shared/model/file-rules.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { UnstoppedService } from '../../../shared/model/installation.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { Activation } from './activation.js';
-import { recordMachine } from './copied-disk.js';
-import { withInstalled } from './delivered-credentials.js';
-import { recordingNames, withoutFormerNames } from './delivered-names.js';
-import type { FactsSettings, readFactsJson } from './facts.js';
-import { FactsWatch } from './facts-watch.js';
-import { describeFailure } from './failure-text.js';
-import { planFiles } from './file-plan.js';
-import { type HookVariables, hookEnvironment } from './hook-environment.js';
-import { Hooks, type HooksOptions, type SpawnHook } from './hooks.js';
-import { FileHashes, readCredentialFile } from './installed-files.js';
-import { readJournal, writeJournal } from './journal.js';
-import type { Machine, MachineNames } from './machine-names.js';
-import { assertStaysUnmanaged, type Management, withServicePaths } from './management.js';
-import { restorableOriginals } from './originals.js';
-import { earlierAttributesOf } from './overrides.js';
-import { linksIn } from './paths.js';
-import { readWithheldOutput, withholdOutput } from './private-output.js';
-import type { SiteProbe } from './reconnect.js';
-import { findReasonToReprovision, isClockSet } from './self-check.js';
-import type { ServiceSettings } from './service.js';
-import { readSshHostKey } from './ssh-host-key.js';
-import { isShuttingDown, readUnits } from './systemd.js';
-import { Targets } from './targets.js';
-import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.js';
+} from '../../../shared/model/file-rules.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { UnstoppedService } from '../../../shared/model/installation.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { Activation } from './activation.ts';
+import { recordMachine } from './copied-disk.ts';
+import { withInstalled } from './delivered-credentials.ts';
+import { recordingNames, withoutFormerNames } from './delivered-names.ts';
+import type { FactsSettings, readFactsJson } from './facts.ts';
+import { FactsWatch } from './facts-watch.ts';
+import { describeFailure } from './failure-text.ts';
+import { planFiles } from './file-plan.ts';
+import { type HookVariables, hookEnvironment } from './hook-environment.ts';
+import { Hooks, type HooksOptions, type SpawnHook } from './hooks.ts';
+import { FileHashes, readCredentialFile } from './installed-files.ts';
+import { readJournal, writeJournal } from './journal.ts';
+import type { Machine, MachineNames } from './machine-names.ts';
+import { assertStaysUnmanaged, type Management, withServicePaths } from './management.ts';
+import { restorableOriginals } from './originals.ts';
+import { earlierAttributesOf } from './overrides.ts';
+import { linksIn } from './paths.ts';
+import { readWithheldOutput, withholdOutput } from './private-output.ts';
+import type { SiteProbe } from './reconnect.ts';
+import { findReasonToReprovision, isClockSet } from './self-check.ts';
+import type { ServiceSettings } from './service.ts';
+import { readSshHostKey } from './ssh-host-key.ts';
+import { isShuttingDown, readUnits } from './systemd.ts';
+import { Targets } from './targets.ts';
+import { allowedDirectories, type Directories, resolvableDirectories, WritePolicy } from './write-policy.ts';
 
 export interface PlatformSettings extends Directories, FactsSettings {
   readonly hooks: HooksOptions['commands'] & { readonly timeout: number };

@@ -4,10 +4,10 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { promisify } from 'node:util';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
-import { isInContainer } from './container.js';
-import { readMachineId } from './machine-id.js';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.ts';
+import { isInContainer } from './container.ts';
+import { readMachineId } from './machine-id.ts';
 
 export interface Machine {
   readonly hostname: string;

@@ -1,14 +1,14 @@
 // Combines a managed node's own settings with those from its site.
 
-import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import type { FileContent } from '../../../shared/agent/state/files.js';
+import { RefusedError } from '../../../shared/agent/core/refusal.ts';
+import type { FileContent } from '../../../shared/agent/state/files.ts';
 import {
   type Architecture,
   type ManagedSettings,
   servicePaths,
-} from '../../../shared/agent/state/managed-settings.js';
-import { parseConfig } from '../../../shared/config/config-file.js';
-import { type Directories, resolvableDirectories } from './write-policy.js';
+} from '../../../shared/agent/state/managed-settings.ts';
+import { parseConfig } from '../../../shared/config/config-file.ts';
+import { type Directories, resolvableDirectories } from './write-policy.ts';
 
 /** The steps that a managed node adds to each activation except a renewal. Each result is a description of the failure, or undefined. */
 export interface Management {

@@ -4,7 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { readdirSync } from 'node:fs';
 import { isIPv4, isIPv6 } from 'node:net';
 import { networkInterfaces } from 'node:os';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
+import { readOrEmpty } from '../../../shared/files/text-file.ts';
 
 /** An interface, in the format of `ip -json address`. */
 interface Link {

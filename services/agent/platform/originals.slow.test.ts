@@ -1,9 +1,9 @@
 import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { stateEntries } from '../control/state-entries.js';
-import { readJournal, writeJournal } from './journal.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { stateEntries } from '../control/state-entries.ts';
+import { readJournal, writeJournal } from './journal.ts';
 
 function setUp() {
   const node = new LinuxAgentHarness();

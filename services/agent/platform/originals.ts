@@ -15,9 +15,9 @@
 import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { stateDirectory } from '../../../shared/agent/state/layout.js';
-import { errorCode } from '../../../shared/errors.js';
-import { withoutGroupAccess } from '../../../shared/files/metadata.js';
+import { stateDirectory } from '../../../shared/agent/state/layout.ts';
+import { errorCode } from '../../../shared/errors.ts';
+import { withoutGroupAccess } from '../../../shared/files/metadata.ts';
 import {
   assignableOwner,
   createFile,
@@ -25,10 +25,10 @@ import {
   syncDirectory,
   withPinnedParent,
   withRegularFile,
-} from '../../../shared/files/safe-fs.js';
-import type { Journal, Original, Transaction } from './journal.js';
-import { lstatIfExists } from './paths.js';
-import type { Targets } from './targets.js';
+} from '../../../shared/files/safe-fs.ts';
+import type { Journal, Original, Transaction } from './journal.ts';
+import { lstatIfExists } from './paths.ts';
+import type { Targets } from './targets.ts';
 
 /** For all originals of a node together. */
 const maxMiB = 16;

@@ -3,13 +3,13 @@ import { chmodSync, chownSync, mkdirSync, rmSync, statSync, symlinkSync } from '
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import type { Call } from '../../../shared/agent/core/call.js';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { boundCall } from '../../../test/support/agent-updates.js';
-import { snapshot } from '../../../test/support/directory-snapshot.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { readJournal, writeJournal } from './journal.js';
+import type { Call } from '../../../shared/agent/core/call.ts';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { boundCall } from '../../../test/support/agent-updates.ts';
+import { snapshot } from '../../../test/support/directory-snapshot.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { readJournal, writeJournal } from './journal.ts';
 
 /** Entries by their path below the allowed directory. A path that ends with a slash is a directory, and `key.pem` is a TLS key. */
 type Profile = Record<string, { mode?: number; owner?: string; group?: string; content?: string }>;

@@ -21,21 +21,21 @@
 
 import { lstatSync, type Stats } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { haveAcls, withoutGroupAccess } from '../../../shared/files/metadata.js';
-import { type Attributes, withRegularFile } from '../../../shared/files/safe-fs.js';
+import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { haveAcls, withoutGroupAccess } from '../../../shared/files/metadata.ts';
+import { type Attributes, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import {
   type AttributeName,
   attributeNames,
   type EarlierAttribute,
   resetRule,
-} from '../../../shared/model/attribute-resets.js';
-import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.js';
-import { mayAssign } from './accounts.js';
-import type { Journal, Override, Transaction } from './journal.js';
-import { lstatIfExists } from './paths.js';
-import type { Targets } from './targets.js';
+} from '../../../shared/model/attribute-resets.ts';
+import { defaultDirectoryMode, defaultFileMode } from '../../../shared/model/node-files.ts';
+import { mayAssign } from './accounts.ts';
+import type { Journal, Override, Transaction } from './journal.ts';
+import { lstatIfExists } from './paths.ts';
+import type { Targets } from './targets.ts';
 
 type Assignment = Pick<Override, 'path' | 'attribute' | 'value'>;
 

@@ -2,8 +2,8 @@
 
 import { accessSync, constants, lstatSync, readlinkSync, type Stats, statSync } from 'node:fs';
 import { dirname, isAbsolute, join } from 'node:path';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { assertWritableFolder } from '../../../shared/files/writable.js';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { assertWritableFolder } from '../../../shared/files/writable.ts';
 
 /** The kernel's limit. */
 const maxLinks = 40;

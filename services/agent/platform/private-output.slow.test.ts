@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
 
 test("withholds a hook's output while a dropped file that was left in place holds its secret", async () => {
   const node = new LinuxAgentHarness();

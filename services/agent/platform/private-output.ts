@@ -7,16 +7,16 @@
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { messageOf } from '../../../shared/errors.js';
-import { replaceFileSync } from '../../../shared/files/replace-file.js';
-import { withRegularFile } from '../../../shared/files/safe-fs.js';
-import { readOrEmpty, readTextFile } from '../../../shared/files/text-file.js';
-import { withheldPrefix } from '../../../shared/masking/failure-message.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { lastBytes } from '../../../shared/text.js';
-import { readJournal } from './journal.js';
-import { lstatIfExists } from './paths.js';
-import { resolvableDirectories } from './write-policy.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { replaceFileSync } from '../../../shared/files/replace-file.ts';
+import { withRegularFile } from '../../../shared/files/safe-fs.ts';
+import { readOrEmpty, readTextFile } from '../../../shared/files/text-file.ts';
+import { withheldPrefix } from '../../../shared/masking/failure-message.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { lastBytes } from '../../../shared/text.ts';
+import { readJournal } from './journal.ts';
+import { lstatIfExists } from './paths.ts';
+import { resolvableDirectories } from './write-policy.ts';
 
 interface Settings {
   readonly state_dir: string;

@@ -6,10 +6,10 @@
 
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { replaceFileSync } from '../../../shared/files/replace-file.js';
-import { syncDirectory } from '../../../shared/files/safe-fs.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
-import { nodeHooksName } from '../../../shared/model/installation.js';
+import { replaceFileSync } from '../../../shared/files/replace-file.ts';
+import { syncDirectory } from '../../../shared/files/safe-fs.ts';
+import { readOrEmpty } from '../../../shared/files/text-file.ts';
+import { nodeHooksName } from '../../../shared/model/installation.ts';
 
 /** The state of a hook, as read by an agent process that did not start it. */
 export type HookProgress =

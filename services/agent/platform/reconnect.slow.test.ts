@@ -1,12 +1,12 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { cutOffPrefix, rollbackFailedPrefix } from '../../../shared/model/activation-failure.js';
-import { boundCall, deliver } from '../../../test/support/agent-updates.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { readStatus } from '../control/state-dir.js';
-import { formatStatus } from '../control/status.js';
-import { readJournal } from './journal.js';
+import { cutOffPrefix, rollbackFailedPrefix } from '../../../shared/model/activation-failure.ts';
+import { boundCall, deliver } from '../../../test/support/agent-updates.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { readStatus } from '../control/state-dir.ts';
+import { formatStatus } from '../control/status.ts';
+import { readJournal } from './journal.ts';
 
 type Services = Record<string, Record<string, string>>;
 

@@ -1,13 +1,13 @@
 // Waits for a new connection to the site after an update. An open connection proves nothing, because firewalls usually
 // let established ones continue.
 
-import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { formatDuration } from '../../../shared/config/durations.js';
-import { cutOffPrefix } from '../../../shared/model/activation-failure.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { clip } from '../../../shared/text.js';
-import { maxSummaryBytes } from './failure-text.js';
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
+import { cutOffPrefix } from '../../../shared/model/activation-failure.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { clip } from '../../../shared/text.ts';
+import { maxSummaryBytes } from './failure-text.ts';
 
 /** Connects to discovery at a current address or at one that the settings name. Returns the failure, or undefined. */
 export type SiteProbe = (settings: ManagedSettings | undefined) => Promise<string | undefined>;

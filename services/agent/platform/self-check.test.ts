@@ -1,9 +1,9 @@
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
-import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
 
 const dayMs = 86_400_000;
 const start = Date.UTC(2030, 0, 1);

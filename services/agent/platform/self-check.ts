@@ -4,14 +4,14 @@ import { createHash, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { decodeJwt } from 'jose';
-import { certificateName, serverTokenFile, settingsFile } from '../../../shared/agent/state/layout.js';
-import type { ManifestFile } from '../../../shared/agent/state/node-state.js';
-import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { decodeText } from '../../../shared/files/text-file.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { canonicalPath } from './paths.js';
+import { certificateName, serverTokenFile, settingsFile } from '../../../shared/agent/state/layout.ts';
+import type { ManifestFile } from '../../../shared/agent/state/node-state.ts';
+import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { decodeText } from '../../../shared/files/text-file.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { canonicalPath } from './paths.ts';
 
 export interface SelfCheckOptions {
   readonly identity: Identity;

@@ -1,26 +1,26 @@
 // Runs the plan for the services of an activation or a rollback, and keeps its progress and its problems in the journal.
 
-import { type Change, findService, touchedServices } from '../../../shared/agent/services/change.js';
-import { planSteps } from '../../../shared/agent/services/plan.js';
-import { runPlan } from '../../../shared/agent/services/run-plan.js';
+import { type Change, findService, touchedServices } from '../../../shared/agent/services/change.ts';
+import { planSteps } from '../../../shared/agent/services/plan.ts';
+import { runPlan } from '../../../shared/agent/services/run-plan.ts';
 import {
   activationFailureOf,
   judgeActivation,
   judgeRollback,
   type Verdict,
-} from '../../../shared/agent/services/verdicts.js';
-import { maxServices } from '../../../shared/agent/state/managed-settings.js';
-import { messageOf } from '../../../shared/errors.js';
-import { clip } from '../../../shared/text.js';
-import { readOlderRun, recordedRun } from './compat/older-progress.js';
-import { describeFiles } from './describe-files.js';
-import { maxSummaryBytes } from './failure-text.js';
-import { changesFile } from './file-transaction.js';
-import type { HookRunner, HookRunnerOptions } from './hook-runner.js';
-import type { HookRun, Journal, JournalAccess, Transaction } from './journal.js';
-import { machineStart } from './progress-file.js';
-import { nodeService, type OwnServices, servicesOf } from './service.js';
-import { changedUnits, type readUnits } from './systemd.js';
+} from '../../../shared/agent/services/verdicts.ts';
+import { maxServices } from '../../../shared/agent/state/managed-settings.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { clip } from '../../../shared/text.ts';
+import { readOlderRun, recordedRun } from './compat/older-progress.ts';
+import { describeFiles } from './describe-files.ts';
+import { maxSummaryBytes } from './failure-text.ts';
+import { changesFile } from './file-transaction.ts';
+import type { HookRunner, HookRunnerOptions } from './hook-runner.ts';
+import type { HookRun, Journal, JournalAccess, Transaction } from './journal.ts';
+import { machineStart } from './progress-file.ts';
+import { nodeService, type OwnServices, servicesOf } from './service.ts';
+import { changedUnits, type readUnits } from './systemd.ts';
 
 export interface ServiceRunOptions extends HookRunnerOptions {
   readonly services: OwnServices;

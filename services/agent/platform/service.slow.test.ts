@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../shared/model/identity.js';
-import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.js';
-import { resetState } from '../control/state-dir.js';
-import { stateEntries } from '../control/state-entries.js';
-import { readJournal } from './journal.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { resetState } from '../control/state-dir.ts';
+import { stateEntries } from '../control/state-entries.ts';
+import { readJournal } from './journal.ts';
 
 const wait = { timeout: 30_000 };
 type Endings = Readonly<Record<string, string | undefined>>;

@@ -1,9 +1,9 @@
 // Builds the definitions of a node's services from the agent's own settings and from those of its site.
 
-import type { Service } from '../../../shared/agent/services/change.js';
-import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import { nodeHooksName } from '../../../shared/model/installation.js';
-import { resolvableDirectories } from './write-policy.js';
+import type { Service } from '../../../shared/agent/services/change.ts';
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.ts';
+import { nodeHooksName } from '../../../shared/model/installation.ts';
+import { resolvableDirectories } from './write-policy.ts';
 
 export type ServiceSettings = Service['commands'] & { readonly paths: readonly string[] };
 

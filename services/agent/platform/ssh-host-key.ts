@@ -1,11 +1,11 @@
 // Reads the public part of the machine's SSH host key.
 
 import { join, resolve } from 'node:path';
-import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { readTextFileAsync } from '../../../shared/files/text-file.js';
-import { formatSshKey, hostKeyNames, parseSshKey } from '../../../shared/trust/ssh.js';
-import { type Directories, WritePolicy } from './write-policy.js';
+import { RefusedError } from '../../../shared/agent/core/refusal.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { readTextFileAsync } from '../../../shared/files/text-file.ts';
+import { formatSshKey, hostKeyNames, parseSshKey } from '../../../shared/trust/ssh.ts';
+import { type Directories, WritePolicy } from './write-policy.ts';
 
 const maxKeyBytes = 16 * 1024;
 

@@ -11,11 +11,11 @@
 
 import { closeSync, constants, lstatSync, openSync, readdirSync, readFileSync, type Stats } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import type { DirectoryPlan } from '../../../shared/agent/state/files.js';
-import { errorCode } from '../../../shared/errors.js';
-import type { Journal } from './journal.js';
-import { findDirectoryProblem, lstatIfExists, nearestExisting } from './paths.js';
-import type { WritePolicy } from './write-policy.js';
+import type { DirectoryPlan } from '../../../shared/agent/state/files.ts';
+import { errorCode } from '../../../shared/errors.ts';
+import type { Journal } from './journal.ts';
+import { findDirectoryProblem, lstatIfExists, nearestExisting } from './paths.ts';
+import type { WritePolicy } from './write-policy.ts';
 
 /** A path without symbolic links, and the owner that the configuration names for it. */
 type Target = Pick<DirectoryPlan, 'path' | 'uid'>;

@@ -1,7 +1,7 @@
 // Decides which paths a configuration may write to.
 
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { canonicalPath } from './paths.js';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { canonicalPath } from './paths.ts';
 
 export interface Directories {
   readonly config_dir: string;

@@ -1,7 +1,7 @@
 // Converts a stored endorsement key template and nonce to the input of tpm2_createprimary
 // (TCG EK Credential Profile, "TPMT_PUBLIC Calculation").
 
-import { type TpmAlgorithm, TpmFormatError, TpmReader } from '../../../shared/trust/tpm.js';
+import { type TpmAlgorithm, TpmFormatError, TpmReader } from '../../../shared/trust/tpm.ts';
 
 export interface PrimaryInput {
   readonly options: string;

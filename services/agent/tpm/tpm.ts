@@ -6,10 +6,10 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { errorCode, messageOf } from '../../../shared/errors.js';
-import { ekSha256, parseTpmPublic, type TpmAlgorithm } from '../../../shared/trust/tpm.js';
-import { primaryInput } from './ek-template.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { ekSha256, parseTpmPublic, type TpmAlgorithm } from '../../../shared/trust/tpm.ts';
+import { primaryInput } from './ek-template.ts';
 
 export interface TpmKeys {
   readonly endorsementKeys: { readonly publicArea: Buffer; readonly certificate: Buffer }[];

@@ -1,12 +1,12 @@
 // The roles that may call each discovery RPC.
 
-import type { AccessTable } from '../../../shared/grpc/server/access.js';
+import type { AccessTable } from '../../../shared/grpc/server/access.ts';
 import {
   accessTable,
   type Permission,
   type PermissionTable,
-} from '../../../shared/grpc/server/permission.js';
-import { refusalReaders } from '../../../shared/refusals/refusal-service.js';
+} from '../../../shared/grpc/server/permission.ts';
+import { refusalReaders } from '../../../shared/refusals/refusal-service.ts';
 
 const listNodes: Permission = {
   access: ['viewer', 'operator'],

@@ -4,11 +4,11 @@
 import type {
   NodeFilter as WireFilter,
   Position as WirePosition,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { invalidField } from '../../../shared/grpc/errors.js';
-import type { Position } from '../watch/event-log.js';
-import type { NodeFilter } from '../watch/filter.js';
-import { domainFilter, domainPosition } from './convert.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { invalidField } from '../../../shared/grpc/errors.ts';
+import type { Position } from '../watch/event-log.ts';
+import type { NodeFilter } from '../watch/filter.ts';
+import { domainFilter, domainPosition } from './convert.ts';
 
 /**
  * The components, and separately the labels, in a filter for discovery's nodes.

@@ -9,19 +9,19 @@ import type {
   SendHeartbeatRequest,
   SetBindingsRequest,
   NameBinding as WireBinding,
-} from '../../../shared/gen/slipway/discovery/v1/bindings.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { summariseSiteCas } from '../../../shared/tls/site-cas.js';
-import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import { revocationsCapacity, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import type { Files } from '../files.js';
-import type { NameBinding } from '../registry/bindings.js';
-import type { LiveProvisioners } from '../registry/provisioners.js';
+} from '../../../shared/gen/slipway/discovery/v1/bindings.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import { fromDuration, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { summariseSiteCas } from '../../../shared/tls/site-cas.ts';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.ts';
+import { revocationsCapacity, sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
+import type { Files } from '../files.ts';
+import type { NameBinding } from '../registry/bindings.ts';
+import type { LiveProvisioners } from '../registry/provisioners.ts';
 
 const maxBindings = 200;
 

@@ -1,14 +1,14 @@
 import { promisify } from 'node:util';
 import { type StatusObject, status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { fromStatus } from '../../../shared/grpc/errors.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { formatStatements } from '../../../shared/trust/ca-statement.js';
-import { newCa, statement } from '../../../test/support/ca-statements.js';
-import type { Files } from '../files.js';
-import type { Intake } from '../reports/intake.js';
-import { caStatementService } from './ca-statement-service.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { fromStatus } from '../../../shared/grpc/errors.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { formatStatements } from '../../../shared/trust/ca-statement.ts';
+import { newCa, statement } from '../../../test/support/ca-statements.ts';
+import type { Files } from '../files.ts';
+import type { Intake } from '../reports/intake.ts';
+import { caStatementService } from './ca-statement-service.ts';
 
 const oldCa = await newCa('old');
 const nextCa = await newCa('next');

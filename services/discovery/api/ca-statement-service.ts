@@ -1,18 +1,18 @@
 // Implements slipway.discovery.v1.CaStatementService, which serves the `ca_statements` file to any caller.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { TokenBucket } from '../../../shared/async/token-bucket.js';
-import type { CaStatementServiceServer } from '../../../shared/gen/slipway/discovery/v1/ca_statements.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import { memoizeLast } from '../../../shared/memoize-last.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { safeStatements } from '../../../shared/tls/ca-statement-file.js';
-import type { TlsMaterial } from '../../../shared/tls/tls-material.js';
-import { type CaStatement, formatStatements } from '../../../shared/trust/ca-statement.js';
-import type { Files } from '../files.js';
-import type { Intake } from '../reports/intake.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { TokenBucket } from '../../../shared/async/token-bucket.ts';
+import type { CaStatementServiceServer } from '../../../shared/gen/slipway/discovery/v1/ca_statements.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import { memoizeLast } from '../../../shared/memoize-last.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { safeStatements } from '../../../shared/tls/ca-statement-file.ts';
+import type { TlsMaterial } from '../../../shared/tls/tls-material.ts';
+import { type CaStatement, formatStatements } from '../../../shared/trust/ca-statement.ts';
+import type { Files } from '../files.ts';
+import type { Intake } from '../reports/intake.ts';
 
 // Separate from max_reports_per_second, which callers without a token must not be able to use up.
 /**

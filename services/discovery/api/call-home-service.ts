@@ -2,35 +2,35 @@
 
 import { randomBytes } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 import type {
   CallHomeRequest,
   CallHomeResponse,
   CallHomeServiceServer,
   Hello,
-} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import type { ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { invalidRequest, RpcError } from '../../../shared/grpc/errors.js';
+} from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import type { ReportRequest } from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { invalidRequest, RpcError } from '../../../shared/grpc/errors.ts';
 import {
   type DuplexCall,
   type DuplexHandler,
   duplexStream,
-} from '../../../shared/grpc/server/duplex-call.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { Endpoints } from '../../../shared/net/connection-limiter.js';
+} from '../../../shared/grpc/server/duplex-call.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { Endpoints } from '../../../shared/net/connection-limiter.ts';
 import {
   keepaliveHeader,
   keepaliveNumber,
   maxFrameBytes,
   maxTunnelsPerStream,
   windowBytes,
-} from '../../../shared/tunnel/protocol.js';
-import { NodeStream } from '../call-home/node-stream.js';
-import type { Admission, Switchboard } from '../call-home/switchboard.js';
-import type { Report } from '../model/announcement.js';
-import { isSameBoot } from '../model/boot.js';
-import type { Registry } from '../registry/registry.js';
-import { acceptReport, type RegistryServiceOptions, type StreamChecks } from './registry-service.js';
+} from '../../../shared/tunnel/protocol.ts';
+import { NodeStream } from '../call-home/node-stream.ts';
+import type { Admission, Switchboard } from '../call-home/switchboard.ts';
+import type { Report } from '../model/announcement.ts';
+import { isSameBoot } from '../model/boot.ts';
+import type { Registry } from '../registry/registry.ts';
+import { acceptReport, type RegistryServiceOptions, type StreamChecks } from './registry-service.ts';
 
 export interface CallHomeServiceOptions extends RegistryServiceOptions {
   readonly switchboard: Switchboard;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { announcement, RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { announcedNode } from '../registry/lease.js';
-import { encodeEvent } from './convert.js';
+import { announcement, RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { announcedNode } from '../registry/lease.ts';
+import { encodeEvent } from './convert.ts';
 
 it('encodes an event into its own buffer, so that caching it retains no other memory', () => {
   const node = announcedNode(

@@ -8,15 +8,15 @@ import {
   type NodeFilter as WireFilter,
   type Node as WireNode,
   type Position as WirePosition,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { toWireCheckIn, toWireServiceProblems } from '../../../shared/grpc/installation.js';
-import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { summaryOf } from '../../../shared/masking/failure-message.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { Node } from '../model/node.js';
-import type { NodeEvent } from '../model/node-event.js';
-import type { Position } from '../watch/event-log.js';
-import { everyNode, type NodeFilter, newFilter } from '../watch/filter.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { toWireCheckIn, toWireServiceProblems } from '../../../shared/grpc/installation.ts';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import { summaryOf } from '../../../shared/masking/failure-message.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { Node } from '../model/node.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import type { Position } from '../watch/event-log.ts';
+import { everyNode, type NodeFilter, newFilter } from '../watch/filter.ts';
 
 const emptyBuffer = Buffer.alloc(0);
 

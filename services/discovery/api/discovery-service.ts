@@ -1,8 +1,8 @@
 // Implements slipway.discovery.v1.NodeDiscoveryService, the API for provisioners and operators.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { TimeSlicer } from '../../../shared/async/time-slicer.ts';
 import {
   type AcknowledgeCheckInsRequest,
   type DiscoverResponse,
@@ -11,30 +11,30 @@ import {
   NodeDiscoveryServiceService,
   type WatchNodesRequest,
   Node as WireNode,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
 import {
   countFitting,
   decodePageToken,
   encodePageToken,
   pageSizeOf,
   pageSizeProblem,
-} from '../../../shared/grpc/pages.js';
-import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
-import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../shared/model/check-in.js';
-import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Cycles } from '../probes/cycles.js';
-import { type Lease, nodeOf } from '../registry/lease.js';
-import type { Registry } from '../registry/registry.js';
-import type { EventLog } from '../watch/event-log.js';
-import { matches, type NodeFilter } from '../watch/filter.js';
-import { OvertakenError, type SnapshotSource, watch } from '../watch/watch.js';
-import { filterArgument, positionArgument } from './arguments.js';
-import { encodeSynced, wireNode } from './convert.js';
-import { EncodedEvents } from './encoded-events.js';
-import { pageOf } from './page.js';
+} from '../../../shared/grpc/pages.ts';
+import type { Authenticator } from '../../../shared/grpc/server/access.ts';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.ts';
+import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../shared/model/check-in.ts';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Cycles } from '../probes/cycles.ts';
+import { type Lease, nodeOf } from '../registry/lease.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { EventLog } from '../watch/event-log.ts';
+import { matches, type NodeFilter } from '../watch/filter.ts';
+import { OvertakenError, type SnapshotSource, watch } from '../watch/watch.ts';
+import { filterArgument, positionArgument } from './arguments.ts';
+import { encodeSynced, wireNode } from './convert.ts';
+import { EncodedEvents } from './encoded-events.ts';
+import { pageOf } from './page.ts';
 
 export interface DiscoveryServiceOptions {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 // Caches the serialised form of recent events, so that each is encoded once for all watchers.
 
-import type { NodeEvent } from '../model/node-event.js';
-import { type EventStream, encodeEvent } from './convert.js';
+import type { NodeEvent } from '../model/node-event.ts';
+import { type EventStream, encodeEvent } from './convert.ts';
 
 /** A watcher that is further behind than this encodes its own events. */
 const cacheSize = 4096;

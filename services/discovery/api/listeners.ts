@@ -1,30 +1,30 @@
 // Discovery's three listeners: the gRPC port for nodes, the gRPC port for consumers, and the monitor port.
 
-import { BindingServiceService } from '../../../shared/gen/slipway/discovery/v1/bindings.js';
-import { CaStatementServiceService } from '../../../shared/gen/slipway/discovery/v1/ca_statements.js';
+import { BindingServiceService } from '../../../shared/gen/slipway/discovery/v1/bindings.ts';
+import { CaStatementServiceService } from '../../../shared/gen/slipway/discovery/v1/ca_statements.ts';
 import {
   CallHomeServiceService,
   NodeTunnelServiceService,
-} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import type { Tls } from '../../../shared/grpc/server/load-tls.js';
+} from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import type { Tls } from '../../../shared/grpc/server/load-tls.ts';
 import {
   type RunningServer,
   type ServedService,
   type StartServerOptions,
   startServer,
-} from '../../../shared/grpc/server/server.js';
-import { anchoredServerCredentials } from '../../../shared/grpc/server/server-credentials.js';
-import { unmapIp } from '../../../shared/net/addresses.js';
-import { refusalService } from '../../../shared/refusals/refusal-service.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { type Monitor, type Readiness, startMonitor } from '../../../shared/telemetry/monitor.js';
-import type { DiscoveryConfig } from '../config.js';
-import type { Dependencies, Discovery } from '../discovery.js';
-import type { Files } from '../files.js';
-import { LiveProvisioners } from '../registry/provisioners.js';
-import { originOf } from '../reports/source-rates.js';
+} from '../../../shared/grpc/server/server.ts';
+import { anchoredServerCredentials } from '../../../shared/grpc/server/server-credentials.ts';
+import { unmapIp } from '../../../shared/net/addresses.ts';
+import { refusalService } from '../../../shared/refusals/refusal-service.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { type Monitor, type Readiness, startMonitor } from '../../../shared/telemetry/monitor.ts';
+import type { DiscoveryConfig } from '../config.ts';
+import type { Dependencies, Discovery } from '../discovery.ts';
+import type { Files } from '../files.ts';
+import { LiveProvisioners } from '../registry/provisioners.ts';
+import { originOf } from '../reports/source-rates.ts';
 import {
   bindingAccess,
   callHomeAccess,
@@ -32,13 +32,13 @@ import {
   discoveryAccess,
   registryAccess,
   tunnelAccess,
-} from './access.js';
-import { bindingService } from './binding-service.js';
-import { caStatementService } from './ca-statement-service.js';
-import { callHomeService } from './call-home-service.js';
-import { discoveryService, discoveryServiceDefinition } from './discovery-service.js';
-import { type RegistryServiceOptions, registryService } from './registry-service.js';
-import { tunnelService } from './tunnel-service.js';
+} from './access.ts';
+import { bindingService } from './binding-service.ts';
+import { caStatementService } from './ca-statement-service.ts';
+import { callHomeService } from './call-home-service.ts';
+import { discoveryService, discoveryServiceDefinition } from './discovery-service.ts';
+import { type RegistryServiceOptions, registryService } from './registry-service.ts';
+import { tunnelService } from './tunnel-service.ts';
 
 export type Addresses = Readonly<Record<'nodes' | 'consumers' | 'monitor', string>>;
 

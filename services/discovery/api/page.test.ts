@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { pageOf } from './page.js';
+import { pageOf } from './page.ts';
 
 const named = (identity: string) => ({ identity });
 

@@ -5,16 +5,16 @@ import type {
   NodeRegistryServiceServer,
   ReportRequest,
   ReportResponse,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { invalidRequest, RpcError } from '../../../shared/grpc/errors.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { StreamProof } from '../../../shared/trust/report-envelope.js';
-import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.js';
-import type { Intake } from '../reports/intake.js';
-import type { ReportTrust } from '../reports/trust.js';
-import { claimedIdentity, type HolderOf, oversizedParts, parseReport, type Violation } from './report.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { invalidRequest, RpcError } from '../../../shared/grpc/errors.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { StreamProof } from '../../../shared/trust/report-envelope.ts';
+import type { RefusalReason, Refused, Reply, Report } from '../model/announcement.ts';
+import type { Intake } from '../reports/intake.ts';
+import type { ReportTrust } from '../reports/trust.ts';
+import { claimedIdentity, type HolderOf, oversizedParts, parseReport, type Violation } from './report.ts';
 
 export interface RegistryServiceOptions {
   readonly intake: Intake;

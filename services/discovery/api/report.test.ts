@@ -1,9 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { NodeReport, ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { keyFingerprint, proveNodeKey } from '../../../shared/trust/node-key.js';
-import { oversizedParts, parseReport } from './report.js';
+import { NodeReport, ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { keyFingerprint, proveNodeKey } from '../../../shared/trust/node-key.ts';
+import { oversizedParts, parseReport } from './report.ts';
 
 const boot = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';
 

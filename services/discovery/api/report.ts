@@ -6,20 +6,20 @@ import {
   NodeReport,
   type ReportRequest,
   ReportType as WireType,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import type { Installation, ServiceProblems } from '../../../shared/gen/slipway/node/v1/installation.js';
-import { fromWireInstallation, fromWireServiceProblems } from '../../../shared/grpc/installation.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import type { Installation, ServiceProblems } from '../../../shared/gen/slipway/node/v1/installation.ts';
+import { fromWireInstallation, fromWireServiceProblems } from '../../../shared/grpc/installation.ts';
 import {
   activationCauseSchema,
   maxActivationMessageBytes,
-} from '../../../shared/model/activation-failure.js';
-import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.js';
-import { callHomePort, type Route } from '../../../shared/model/route.js';
-import { snakeCase } from '../../../shared/text.js';
-import { keyFingerprint, verifyNodeKey } from '../../../shared/trust/node-key.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { Report, ReportType } from '../model/announcement.js';
-import { defaultComponent, type Labels } from '../model/node.js';
+} from '../../../shared/model/activation-failure.ts';
+import { type Identity, parseBootId, parseIdentity, parseRunId } from '../../../shared/model/identity.ts';
+import { callHomePort, type Route } from '../../../shared/model/route.ts';
+import { snakeCase } from '../../../shared/text.ts';
+import { keyFingerprint, verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { Report, ReportType } from '../model/announcement.ts';
+import { defaultComponent, type Labels } from '../model/node.ts';
 
 /** An invalid field. */
 export interface Violation {

@@ -1,7 +1,7 @@
 // Implements slipway.discovery.v1.NodeTunnelService, through which provisioners reach the nodes that call home.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 import type {
   CallInNodesRequest,
   CallInNodesResponse,
@@ -10,17 +10,17 @@ import type {
   OpenTunnelResponse,
   ReleaseStreamRequest,
   TunnelTarget,
-} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
+} from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
 import {
   type DuplexCall,
   type DuplexHandler,
   duplexStream,
-} from '../../../shared/grpc/server/duplex-call.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import { fromDuration, toDuration } from '../../../shared/grpc/time.js';
-import { type Identity, parseBootId, parseIdentity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
+} from '../../../shared/grpc/server/duplex-call.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import { fromDuration, toDuration } from '../../../shared/grpc/time.ts';
+import { type Identity, parseBootId, parseIdentity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
 import {
   maxFrameBytes,
   maxTunnelsPerStream,
@@ -28,11 +28,11 @@ import {
   type Presence,
   type TunnelRefusal,
   windowBytes,
-} from '../../../shared/tunnel/protocol.js';
-import type { Tunnel } from '../call-home/node-stream.js';
-import type { Switchboard, Target } from '../call-home/switchboard.js';
-import type { DiscoveryConfig } from '../config.js';
-import type { Registry } from '../registry/registry.js';
+} from '../../../shared/tunnel/protocol.ts';
+import type { Tunnel } from '../call-home/node-stream.ts';
+import type { Switchboard, Target } from '../call-home/switchboard.ts';
+import type { DiscoveryConfig } from '../config.ts';
+import type { Registry } from '../registry/registry.ts';
 
 export interface TunnelSources {
   readonly switchboard: Switchboard;

@@ -1,10 +1,10 @@
 // Derives the address of a node that calls home from the source of its stream.
 
-import { callHomePort, isCallHome } from '../../../shared/model/route.js';
-import { formatHostPort } from '../../../shared/net/addresses.js';
-import { type Cidr, type DialTarget, sourceRefusal } from '../../../shared/net/dial-policy.js';
-import { type Boot, isSameBoot } from '../model/boot.js';
-import type { Lease } from '../registry/lease.js';
+import { callHomePort, isCallHome } from '../../../shared/model/route.ts';
+import { formatHostPort } from '../../../shared/net/addresses.ts';
+import { type Cidr, type DialTarget, sourceRefusal } from '../../../shared/net/dial-policy.ts';
+import { type Boot, isSameBoot } from '../model/boot.ts';
+import type { Lease } from '../registry/lease.ts';
 
 /**
  * A boot keeps its first address, because NAT or a load balancer may give each connection another source. A new

@@ -1,9 +1,9 @@
 // The call-home state of the boot that holds an identity's lease.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Boot } from '../model/boot.js';
-import type { Sighting } from '../model/node-event.js';
-import type { NodeStream } from './node-stream.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Boot } from '../model/boot.ts';
+import type { Sighting } from '../model/node-event.ts';
+import type { NodeStream } from './node-stream.ts';
 
 /** Times are monotonic milliseconds. */
 export interface Caller extends Boot {

@@ -2,10 +2,10 @@
 // key, so an echoed heartbeat proves as much as Identify would. A node without a stream has until its next report,
 // unless the claim comes from its own next boot.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { Incumbent, ProbeResult, Prober } from '../model/prober.js';
-import type { Switchboard } from './switchboard.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { Incumbent, ProbeResult, Prober } from '../model/prober.ts';
+import type { Switchboard } from './switchboard.ts';
 
 export interface RoutingProberOptions {
   /** Probes the nodes that listen on a port. */

@@ -1,7 +1,7 @@
 // Prometheus metrics for call-home streams and tunnels.
 
-import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { type TunnelRefusal, tunnelRefusals } from '../../../shared/tunnel/protocol.js';
+import type { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { type TunnelRefusal, tunnelRefusals } from '../../../shared/tunnel/protocol.ts';
 
 const pools = ['PROVISIONING', 'KEEP_OPEN'] as const;
 

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FrameType } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { frameOf } from '../../../shared/tunnel/protocol.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { NodeStream } from './node-stream.js';
+import { FrameType } from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { frameOf } from '../../../shared/tunnel/protocol.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { NodeStream } from './node-stream.ts';
 
 const peer = { send: () => {}, close: () => {} };
 

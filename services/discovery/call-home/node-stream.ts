@@ -1,8 +1,8 @@
 // Discovery's end of one node's stream: multiplexes tunnels and exchanges heartbeats.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { type Frame, FrameType } from '../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { frameOf, missedHeartbeats } from '../../../shared/tunnel/protocol.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { type Frame, FrameType } from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { frameOf, missedHeartbeats } from '../../../shared/tunnel/protocol.ts';
 
 /** The transport to the node. */
 export interface NodeLink {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { StreamPool } from './stream-pool.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { StreamPool } from './stream-pool.ts';
 
 function poolOf(size: number) {
   const clock = new FakeClock();

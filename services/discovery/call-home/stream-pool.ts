@@ -2,7 +2,7 @@
 // place over; it reserves free places for the front of the line instead. Source addresses play no part, because
 // thousands of nodes may share one.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 
 /**
  * The share of the pool that can be reserved. Reserved places stay empty until their members return, so the rest

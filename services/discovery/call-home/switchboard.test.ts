@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { startSwitchboard as start } from '../../../test/support/harnesses/switchboard-harness.js';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { keyFingerprint } from '../../../shared/trust/node-key.ts';
+import { startSwitchboard as start } from '../../../test/support/harnesses/switchboard-harness.ts';
 
 test('offers a node only while it holds a stream, and tells a waiting node when to try again', async () => {
   const { events, switchboard, boot, pass, snapshot } = await start({ max_streams: 1 });

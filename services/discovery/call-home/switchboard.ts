@@ -2,21 +2,21 @@
 // Only the boot that holds an identity's lease can hold its stream. A node without a stream keeps its lease by
 // reporting as usual, so a provisioner does not forget its backoff.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { BootId, Identity } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { maxTunnelsPerStream, type Presence, type TunnelRefusal } from '../../../shared/tunnel/protocol.js';
-import type { Reply, Report } from '../model/announcement.js';
-import { type Boot, isSameBoot } from '../model/boot.js';
-import { isNameRepeat } from '../model/name-repeat.js';
-import type { NodeEvent } from '../model/node-event.js';
-import { type Lease, nodeOf } from '../registry/lease.js';
-import type { Registry } from '../registry/registry.js';
-import { type Caller, newCaller } from './caller.js';
-import { type CallHomeMetrics, type CallHomeReadings, callHomeMetrics } from './metrics.js';
-import type { NodeStream, Tunnel, TunnelPeer } from './node-stream.js';
-import { StreamPool } from './stream-pool.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { BootId, Identity } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { maxTunnelsPerStream, type Presence, type TunnelRefusal } from '../../../shared/tunnel/protocol.ts';
+import type { Reply, Report } from '../model/announcement.ts';
+import { type Boot, isSameBoot } from '../model/boot.ts';
+import { isNameRepeat } from '../model/name-repeat.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import { type Lease, nodeOf } from '../registry/lease.ts';
+import type { Registry } from '../registry/registry.ts';
+import { type Caller, newCaller } from './caller.ts';
+import { type CallHomeMetrics, type CallHomeReadings, callHomeMetrics } from './metrics.ts';
+import type { NodeStream, Tunnel, TunnelPeer } from './node-stream.ts';
+import { StreamPool } from './stream-pool.ts';
 
 export interface SwitchboardOptions {
   readonly clock: Clock;

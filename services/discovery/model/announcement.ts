@@ -1,14 +1,14 @@
 // Reports and announcements. An announcement is a boot's claim to an identity, from a report or a probe response.
 
-import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.js';
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { reportRefusals } from '../../../shared/refusals/reasons.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
-import type { Boot } from './boot.js';
-import type { Configured, Labels, NodeSource } from './node.js';
+import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.ts';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { reportRefusals } from '../../../shared/refusals/reasons.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.ts';
+import type { Boot } from './boot.ts';
+import type { Configured, Labels, NodeSource } from './node.ts';
 
 export type ReportType = 'STARTUP' | 'ALIVE' | 'PROVISIONED' | 'UPGRADED' | 'SHUTDOWN';
 

@@ -1,7 +1,7 @@
 // Identifies a boot by its ID and certificate. The ID alone is not enough, because any client can read it from the
 // agent and put it in a forged report.
 
-import type { BootId } from '../../../shared/model/identity.js';
+import type { BootId } from '../../../shared/model/identity.ts';
 
 export interface Boot {
   readonly bootId: BootId;

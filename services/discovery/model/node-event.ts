@@ -1,7 +1,7 @@
 // The events that discovery sends to watchers. An event's revision is its position in the log and is not stored
 // here.
 
-import type { Configured, Node } from './node.js';
+import type { Configured, Node } from './node.ts';
 
 /** The node is in provisioning mode. */
 export interface Sighting {

@@ -1,11 +1,11 @@
 // An immutable snapshot of a node, as discovery publishes it.
 
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { Identity, RunId } from '../../../shared/model/identity.js';
-import type { WithServiceProblems } from '../../../shared/model/installation.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { Boot } from './boot.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
+import type { WithServiceProblems } from '../../../shared/model/installation.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { Boot } from './boot.ts';
 
 /** Whether the node sent a report or was found by probing a static target. */
 export type NodeSource = 'REPORTED' | 'PROBED';

@@ -1,8 +1,8 @@
 // The interface for probing: calling Identify on the agent at an address.
 
-import type { BootId, Identity } from '../../../shared/model/identity.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { Boot } from './boot.js';
+import type { BootId, Identity } from '../../../shared/model/identity.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { Boot } from './boot.ts';
 
 /** A probe response. The certificate hash is from the TLS handshake, and is empty without TLS. */
 export interface Answer extends Boot {

@@ -1,11 +1,11 @@
 // Validates a configuration, and the files that it names, with the service's own startup code.
 
-import { systemClock } from '../../../shared/async/clock.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { finishCheck, warningsTo } from '../../../shared/process/config-check.js';
-import { loadDiscoveryConfig } from '../config.js';
-import { openFiles } from '../files.js';
-import { readTargetFile } from '../probes/targets.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { finishCheck, warningsTo } from '../../../shared/process/config-check.ts';
+import { loadDiscoveryConfig } from '../config.ts';
+import { openFiles } from '../files.ts';
+import { readTargetFile } from '../probes/targets.ts';
 
 /** @throws ConfigError listing every problem */
 export async function checkDiscovery(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { Cycles } from './cycles.js';
-import { TargetProbes } from './target-probes.js';
-import { Targets } from './targets.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { Cycles } from './cycles.ts';
+import { TargetProbes } from './target-probes.ts';
+import { Targets } from './targets.ts';
 
 const intervalMs = 60_000;
 const slots = 10;

@@ -1,12 +1,12 @@
 // Discovery cycles. A cycle sights every live node and probes every static target. Periodic cycles are spread over
 // the interval; the Discover RPC runs one immediately.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
-import type { Lease } from '../registry/lease.js';
-import type { Registry } from '../registry/registry.js';
-import type { TargetProbes } from './target-probes.js';
-import type { Targets } from './targets.js';
-import { Ticker } from './ticker.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
+import type { Lease } from '../registry/lease.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { TargetProbes } from './target-probes.ts';
+import type { Targets } from './targets.ts';
+import { Ticker } from './ticker.ts';
 
 export interface CyclesOptions {
   readonly clock: Clock;

@@ -1,21 +1,21 @@
 // The gRPC prober. Each probe opens a channel, calls Identify once and closes the channel.
 
 import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { type IdentifyResponse, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.js';
-import { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { type IdentifyResponse, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { describeCallFailure } from '../../../shared/grpc/client/describe-failure.ts';
+import { DirectConnection } from '../../../shared/grpc/client/direct/connection.ts';
 import {
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
-} from '../../../shared/grpc/client/node-credentials.js';
-import { RpcError, statusName } from '../../../shared/grpc/errors.js';
-import { parseBootId, parseIdentity } from '../../../shared/model/identity.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { ProbeResult, Prober } from '../model/prober.js';
+} from '../../../shared/grpc/client/node-credentials.ts';
+import { RpcError, statusName } from '../../../shared/grpc/errors.ts';
+import { parseBootId, parseIdentity } from '../../../shared/model/identity.ts';
+import { verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { ProbeResult, Prober } from '../model/prober.ts';
 
 export interface GrpcProberOptions {
   readonly clock: Clock;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
-import { cachedLookup } from './name-cache.js';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.ts';
+import { cachedLookup } from './name-cache.ts';
 
 test('shares one lookup between callers until its TTL ends', async () => {
   const clock = new FakeClock();

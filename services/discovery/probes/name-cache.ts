@@ -1,9 +1,9 @@
 // A DNS cache with a timeout. Thousands of reports and probes resolve the same names, and an unresponsive resolver
 // must not block them for long.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Lookup } from '../../../shared/net/dial-policy.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { TtlCache } from '../../../shared/async/ttl-cache.ts';
+import type { Lookup } from '../../../shared/net/dial-policy.ts';
 
 const ttlMs = 15_000;
 const timeoutMs = 2000;

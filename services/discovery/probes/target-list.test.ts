@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { parseHostPort } from '../../../shared/net/addresses.js';
-import { mutationsOf, seeded } from '../../../test/support/mutations.js';
-import { parseTargetList, TargetListError } from './target-list.js';
+import { parseHostPort } from '../../../shared/net/addresses.ts';
+import { mutationsOf, seeded } from '../../../test/support/mutations.ts';
+import { parseTargetList, TargetListError } from './target-list.ts';
 
 const lists = {
   'a list without ports': '# rack 1\nn1.example.net\n\n[fd00::1]:7431 # spare\n',

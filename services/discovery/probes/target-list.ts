@@ -1,10 +1,10 @@
 // Parses a targets file: a list with one address per line, or a CSV table with a header row.
 
 import { parse as parseCsv } from 'csv-parse/sync';
-import { messageOf } from '../../../shared/errors.js';
-import { AddressError, isIpv6 } from '../../../shared/net/addresses.js';
-import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../../../shared/net/typed-address.js';
-import { clip } from '../../../shared/text.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { AddressError, isIpv6 } from '../../../shared/net/addresses.ts';
+import { defaultPorts, tryNormaliseAddress, withoutPrefixLength } from '../../../shared/net/typed-address.ts';
+import { clip } from '../../../shared/text.ts';
 
 /** The file as a whole is unusable. */
 export class TargetListError extends Error {

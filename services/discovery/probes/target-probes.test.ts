@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { TargetProbes } from './target-probes.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { parseCidr } from '../../../shared/net/dial-policy.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { TargetProbes } from './target-probes.ts';
 
 function setUp(networks: string[] = []) {
   const harness = new RegistryHarness();

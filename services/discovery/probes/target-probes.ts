@@ -1,13 +1,13 @@
 // Probes static targets with limited concurrency, to find nodes whose agents cannot report.
 
-import type { Semaphore } from '../../../shared/async/semaphore.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { Cidr, Lookup } from '../../../shared/net/dial-policy.js';
-import { resolveDialable } from '../../../shared/net/dial-policy.js';
-import type { Refused } from '../model/announcement.js';
-import { defaultComponent } from '../model/node.js';
-import type { Answer, Prober } from '../model/prober.js';
-import type { Registry } from '../registry/registry.js';
+import type { Semaphore } from '../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { Cidr, Lookup } from '../../../shared/net/dial-policy.ts';
+import { resolveDialable } from '../../../shared/net/dial-policy.ts';
+import type { Refused } from '../model/announcement.ts';
+import { defaultComponent } from '../model/node.ts';
+import type { Answer, Prober } from '../model/prober.ts';
+import type { Registry } from '../registry/registry.ts';
 
 export interface TargetProbesOptions {
   readonly registry: Pick<Registry, 'submit' | 'removeProbedLease'>;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isFile, Targets } from './targets.js';
+import { isFile, Targets } from './targets.ts';
 
 function setUp(sources: string[], files: Record<string, string>) {
   const warnings: string[] = [];

@@ -1,10 +1,10 @@
 // Reads the static targets from the configuration and from files. Files are reread for every cycle, and an
 // unusable file or invalid line does not affect other targets.
 
-import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.js';
-import { tryNormaliseAddress } from '../../../shared/net/typed-address.js';
-import { parseTargetList, type TargetList } from './target-list.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync } from '../../../shared/files/text-file.ts';
+import { tryNormaliseAddress } from '../../../shared/net/typed-address.ts';
+import { parseTargetList, type TargetList } from './target-list.ts';
 
 export type ReadText = (path: string) => Promise<string>;
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { Ticker } from './ticker.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { Ticker } from './ticker.ts';
 
 /** A clock whose timers fire late, as in a busy process. */
 class LateClock extends FakeClock {

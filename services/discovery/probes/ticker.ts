@@ -1,6 +1,6 @@
 // A periodic timer that does not drift and catches up on missed ticks.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
 
 export class Ticker {
   readonly #clock: Clock;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { wireNode } from '../api/convert.js';
-import { nodeOf } from './lease.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { wireNode } from '../api/convert.ts';
+import { nodeOf } from './lease.ts';
 
 it('passes on an activation failure until the node stops reporting it', () => {
   const harness = new RegistryHarness({ slots: 1 });

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { identity as parse } from '../../../test/support/node-events.js';
-import type { NameBinding } from './bindings.js';
+import { keyFingerprint } from '../../../shared/trust/node-key.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { identity as parse } from '../../../test/support/node-events.ts';
+import type { NameBinding } from './bindings.ts';
 
 const identity = parse('n1');
 const [own, other] = [{ nodeKey: keyFingerprint(Buffer.of(1)) }, { nodeKey: keyFingerprint(Buffer.of(2)) }];

@@ -1,11 +1,11 @@
 // Discovery's disposable copy of the provisioner's bindings, which says which machine may use each name.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import { maxDiscoveryBindings } from '../../../shared/model/binding-limit.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { Refused } from '../model/announcement.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { TtlCache } from '../../../shared/async/ttl-cache.ts';
+import { maxDiscoveryBindings } from '../../../shared/model/binding-limit.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { Refused } from '../model/announcement.ts';
 
 /** A binding without a key that is not retired frees the name. */
 export interface NameBinding {

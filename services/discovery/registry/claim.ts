@@ -1,8 +1,8 @@
 // Classifies a claim to an identity against its current lease. The functions here have no side effects.
 
-import type { Announcement, Refused, Reply } from '../model/announcement.js';
-import { isSameBoot } from '../model/boot.js';
-import type { Lease } from './lease.js';
+import type { Announcement, Refused, Reply } from '../model/announcement.ts';
+import { isSameBoot } from '../model/boot.ts';
+import type { Lease } from './lease.ts';
 
 export type Claim =
   /** The claimant can take the lease without a probe. */

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
 import {
   announcement,
   RegistryHarness,
   type RegistryHarnessOptions,
-} from '../../../test/support/harnesses/registry-harness.js';
+} from '../../../test/support/harnesses/registry-harness.ts';
 
 const here = '10.0.0.1:7430';
 const there = '10.0.0.2:7430';

@@ -6,16 +6,16 @@
 // a second machine boots as web-1. If the first one answers the probe, it keeps the lease, and the conflict is
 // reported. If it stays silent, the newcomer gets the lease.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { Announcement, Outcome } from '../model/announcement.js';
-import { isSameBoot } from '../model/boot.js';
-import type { Prober } from '../model/prober.js';
-import { type Claimant, isReservedElsewhere, sequenceClaim } from './claim.js';
-import type { Lease } from './lease.js';
-import { Newcomers } from './newcomers.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { Announcement, Outcome } from '../model/announcement.ts';
+import { isSameBoot } from '../model/boot.ts';
+import type { Prober } from '../model/prober.ts';
+import { type Claimant, isReservedElsewhere, sequenceClaim } from './claim.ts';
+import type { Lease } from './lease.ts';
+import { Newcomers } from './newcomers.ts';
 
 /** The registry operations that the resolver needs. */
 export interface ConflictHandler {

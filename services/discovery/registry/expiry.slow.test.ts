@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { heapBytesOf } from '../../../test/support/heap.js';
-import { type Expiring, Expiry, unscheduled } from './expiry.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { heapBytesOf } from '../../../test/support/heap.ts';
+import { type Expiring, Expiry, unscheduled } from './expiry.ts';
 
 interface Item extends Expiring {
   readonly name: number;

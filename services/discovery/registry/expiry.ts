@@ -1,7 +1,7 @@
 // Expires leases using one-second buckets, which avoids both per-lease timers and full scans. A renewed lease
 // stays in its bucket until that bucket is due, and is then moved to a later one.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 
 /** An item that can expire. Only {@link Expiry} writes these fields. */
 export interface Expiring {

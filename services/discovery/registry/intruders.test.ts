@@ -3,14 +3,14 @@
 
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { newBootId } from '../../../shared/model/identity.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { newBootId } from '../../../shared/model/identity.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
 import {
   announcement,
   type Boot,
   RegistryHarness,
-} from '../../../test/support/harnesses/registry-harness.js';
-import { type Announcement, reportTypes } from '../model/announcement.js';
+} from '../../../test/support/harnesses/registry-harness.ts';
+import { type Announcement, reportTypes } from '../model/announcement.ts';
 
 const home = '10.0.0.1:7430';
 const elsewhere = '10.6.6.6:7430';

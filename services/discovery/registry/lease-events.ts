@@ -1,13 +1,13 @@
 // Emits lease events to watchers, and deduplicates STARTUP, UPGRADED and PROVISIONED. A duplicate that has a
 // check-in becomes CHECKED_IN.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Announcement } from '../model/announcement.js';
-import { isSameBoot } from '../model/boot.js';
-import type { NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
-import { announcedNode, type Lease, nodeOf } from './lease.js';
-import type { ProvisionedNodes } from './provisioned.js';
-import type { Transition } from './transition.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Announcement } from '../model/announcement.ts';
+import { isSameBoot } from '../model/boot.ts';
+import type { NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.ts';
+import { announcedNode, type Lease, nodeOf } from './lease.ts';
+import type { ProvisionedNodes } from './provisioned.ts';
+import type { Transition } from './transition.ts';
 
 export class LeaseEvents {
   readonly #clock: Clock;

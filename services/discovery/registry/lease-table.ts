@@ -1,9 +1,9 @@
 // Stores all leases and counts them by phase and by source. Change a counted field only through `change`, so that
 // the counts stay correct.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Lease, LeasePhase } from './lease.js';
-import type { SightingSlots } from './sighting-slots.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Lease, LeasePhase } from './lease.ts';
+import type { SightingSlots } from './sighting-slots.ts';
 
 export class LeaseTable {
   readonly #leases = new Map<Identity, Lease>();

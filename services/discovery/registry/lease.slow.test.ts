@@ -3,10 +3,10 @@ import {
   announcement,
   type Boot,
   RegistryHarness,
-} from '../../../test/support/harnesses/registry-harness.js';
-import { heapBytesOf } from '../../../test/support/heap.js';
-import type { Announcement } from '../model/announcement.js';
-import { handOver, newLease, nodeOf, refresh } from './lease.js';
+} from '../../../test/support/harnesses/registry-harness.ts';
+import { heapBytesOf } from '../../../test/support/heap.ts';
+import type { Announcement } from '../model/announcement.ts';
+import { handOver, newLease, nodeOf, refresh } from './lease.ts';
 
 const now = 1_700_000_000_000;
 const harness = new RegistryHarness();

@@ -1,12 +1,12 @@
 // The lease record: the boot that holds an identity, and its last known state.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { BootId, Identity } from '../../../shared/model/identity.js';
-import type { Announcement, Reply } from '../model/announcement.js';
-import { type Boot, isSameBoot } from '../model/boot.js';
-import type { Labels, Node, NodeSource } from '../model/node.js';
-import { type Expiring, unscheduled } from './expiry.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { BootId, Identity } from '../../../shared/model/identity.ts';
+import type { Announcement, Reply } from '../model/announcement.ts';
+import { type Boot, isSameBoot } from '../model/boot.ts';
+import type { Labels, Node, NodeSource } from '../model/node.ts';
+import { type Expiring, unscheduled } from './expiry.ts';
 
 /**
  * A live node is PROVISIONING, and a node that started with a configuration is CONFIGURED. GONE is a short-lived

@@ -1,8 +1,8 @@
 // Tracks the few most recent boots that claimed one contested identity. Entries are keyed by boot ID and
 // certificate, so one newcomer cannot affect another's sequence number.
 
-import type { Announcement } from '../model/announcement.js';
-import { type Boot, keyOfBoot } from '../model/boot.js';
+import type { Announcement } from '../model/announcement.ts';
+import { type Boot, keyOfBoot } from '../model/boot.ts';
 
 const maxNewcomers = 8;
 

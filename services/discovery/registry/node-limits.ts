@@ -1,8 +1,8 @@
 // Enforces max_nodes and max_nodes_per_source.
 
-import type { Announcement, Refused } from '../model/announcement.js';
-import type { Lease } from './lease.js';
-import type { LeaseTable } from './lease-table.js';
+import type { Announcement, Refused } from '../model/announcement.ts';
+import type { Lease } from './lease.ts';
+import type { LeaseTable } from './lease-table.ts';
 
 export interface NodeLimitsOptions {
   /** Applies separately to nodes in provisioning mode and to configured nodes. */

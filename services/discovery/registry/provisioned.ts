@@ -1,9 +1,9 @@
 // Retains recent PROVISIONED events, so that a watcher that was disconnected receives them in its snapshot.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { ProvisionedEvent } from '../model/node-event.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { TtlCache } from '../../../shared/async/ttl-cache.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { ProvisionedEvent } from '../model/node-event.ts';
 
 interface Entry {
   readonly eventId: string;

@@ -1,12 +1,12 @@
 // Lists the provisioners that have recently sent a heartbeat. An open connection would not show that its host is alive.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 import {
   type Heartbeat,
   type HeartbeatReply,
   heartbeatTtlMs,
   type LiveProvisioner,
-} from '../../../shared/model/heartbeat.js';
+} from '../../../shared/model/heartbeat.ts';
 
 /**
  * The other provisioners that a discovery instance lists in its reply to a heartbeat.

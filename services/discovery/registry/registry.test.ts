@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { announcement, leaseMs, RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { announcement, leaseMs, RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
 
 describe('a node in provisioning mode', () => {
   it('emits STARTUP and stays live while it reports', async () => {

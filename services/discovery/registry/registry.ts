@@ -1,26 +1,26 @@
 // The in-memory node registry. It processes announcements, leases each identity to one boot, and emits events.
 // Each report takes O(1) time.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { AcknowledgedCheckIn } from '../../../shared/model/check-in.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
-import type { Announcement, Outcome, Report } from '../model/announcement.js';
-import { type Boot, isSameBoot } from '../model/boot.js';
-import type { Node } from '../model/node.js';
-import type { NodeEvent } from '../model/node-event.js';
-import type { NameAccess, NameBinding } from './bindings.js';
-import { Bindings } from './bindings.js';
-import { certificateMismatch, claimOf } from './claim.js';
-import { ConflictResolver, type ConflictResolverOptions } from './conflict-resolver.js';
-import { Expiry } from './expiry.js';
-import { handOver, type Lease, newLease, refresh } from './lease.js';
-import { LeaseEvents } from './lease-events.js';
-import { LeaseTable } from './lease-table.js';
-import { NodeLimits, type NodeLimitsOptions } from './node-limits.js';
-import { ProvisionedNodes } from './provisioned.js';
-import type { SightingSlots } from './sighting-slots.js';
-import { type PreviousPhase, transition } from './transition.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { AcknowledgedCheckIn } from '../../../shared/model/check-in.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.ts';
+import type { Announcement, Outcome, Report } from '../model/announcement.ts';
+import { type Boot, isSameBoot } from '../model/boot.ts';
+import type { Node } from '../model/node.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import type { NameAccess, NameBinding } from './bindings.ts';
+import { Bindings } from './bindings.ts';
+import { certificateMismatch, claimOf } from './claim.ts';
+import { ConflictResolver, type ConflictResolverOptions } from './conflict-resolver.ts';
+import { Expiry } from './expiry.ts';
+import { handOver, type Lease, newLease, refresh } from './lease.ts';
+import { LeaseEvents } from './lease-events.ts';
+import { LeaseTable } from './lease-table.ts';
+import { NodeLimits, type NodeLimitsOptions } from './node-limits.ts';
+import { ProvisionedNodes } from './provisioned.ts';
+import type { SightingSlots } from './sighting-slots.ts';
+import { type PreviousPhase, transition } from './transition.ts';
 
 export interface RegistryOptions extends NodeLimitsOptions, Omit<ConflictResolverOptions, 'clock'> {
   readonly clock: Clock;

@@ -1,7 +1,7 @@
 // Assigns each live node to a slot of the interval by hashing its identity. Each node is then sighted once per
 // interval, and nodes that arrived together are spread out.
 
-import type { Lease } from './lease.js';
+import type { Lease } from './lease.ts';
 
 export class SightingSlots {
   readonly #slots: readonly Set<Lease>[];

@@ -1,8 +1,8 @@
 // The lease state machine: the next phase and the event for each phase and report type.
 
-import type { ReportType } from '../model/announcement.js';
-import type { NodeEvent } from '../model/node-event.js';
-import type { LeasePhase } from './lease.js';
+import type { ReportType } from '../model/announcement.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import type { LeasePhase } from './lease.ts';
 
 export interface Transition {
   readonly phase: LeasePhase;

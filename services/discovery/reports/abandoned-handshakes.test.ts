@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { AbandonedHandshakes } from './abandoned-handshakes.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { AbandonedHandshakes } from './abandoned-handshakes.ts';
 
 function abandonFrom(...peerIps: string[]) {
   const clock = new FakeClock();

@@ -1,8 +1,8 @@
 // Separates nodes that reject discovery's certificate from nodes that only fetch the CA that their token pins.
 // Both abandon a handshake, but the second kind sends the first report of its boot immediately afterwards.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.ts';
 
 const graceMs = 5000;
 

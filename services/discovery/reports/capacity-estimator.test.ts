@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { CapacityEstimator } from './capacity-estimator.js';
+import { CapacityEstimator } from './capacity-estimator.ts';
 
 function setUp() {
   const state = { busyMs: 0 };

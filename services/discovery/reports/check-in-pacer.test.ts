@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { CheckInPacer } from './check-in-pacer.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { CheckInPacer } from './check-in-pacer.ts';
 
 test.each([
   { nodes: 20_000, perSecond: Number.POSITIVE_INFINITY, seconds: 300 },

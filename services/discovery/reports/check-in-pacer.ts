@@ -1,10 +1,10 @@
 // Chooses the interval of routine check-ins, independently of the reports of other nodes.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Reply } from '../model/announcement.js';
-import type { CapacityEstimator } from './capacity-estimator.js';
-import { replyOf, smallFleetSize } from './report-rate-limiter.js';
-import { ReportScheduler } from './report-scheduler.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Reply } from '../model/announcement.ts';
+import type { CapacityEstimator } from './capacity-estimator.ts';
+import { replyOf, smallFleetSize } from './report-rate-limiter.ts';
+import { ReportScheduler } from './report-scheduler.ts';
 
 const maxCheckInsPerSecond = 100;
 

@@ -1,19 +1,19 @@
 import { describe, expect, test } from 'vitest';
-import { newBootId, newRunId } from '../../../shared/model/identity.js';
-import { parseCidr } from '../../../shared/net/dial-policy.js';
+import { newBootId, newRunId } from '../../../shared/model/identity.ts';
+import { parseCidr } from '../../../shared/net/dial-policy.ts';
 import {
   announcement,
   type Boot,
   RegistryHarness,
-} from '../../../test/support/harnesses/registry-harness.js';
-import type { Report } from '../model/announcement.js';
-import { nodeOf } from '../registry/lease.js';
-import { CapacityEstimator } from './capacity-estimator.js';
-import { CheckInPacer } from './check-in-pacer.js';
-import { Intake, type IntakeOptions } from './intake.js';
-import { RepeatBackoff } from './repeat-backoff.js';
-import { ReportRateLimiter } from './report-rate-limiter.js';
-import { SourceRateLimiter } from './source-rates.js';
+} from '../../../test/support/harnesses/registry-harness.ts';
+import type { Report } from '../model/announcement.ts';
+import { nodeOf } from '../registry/lease.ts';
+import { CapacityEstimator } from './capacity-estimator.ts';
+import { CheckInPacer } from './check-in-pacer.ts';
+import { Intake, type IntakeOptions } from './intake.ts';
+import { RepeatBackoff } from './repeat-backoff.ts';
+import { ReportRateLimiter } from './report-rate-limiter.ts';
+import { SourceRateLimiter } from './source-rates.ts';
 
 function setUp(
   options: Partial<IntakeOptions> & {

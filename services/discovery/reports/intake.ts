@@ -1,17 +1,17 @@
 // The report pipeline. In order: the per-source rate limit, the sequence and node limit checks, the global rate
 // limit, address resolution, and the registry.
 
-import { callHomePort } from '../../../shared/model/route.js';
-import { formatHostPort } from '../../../shared/net/addresses.js';
-import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
-import { callHomeAddress } from '../call-home/address.js';
-import type { Outcome, Refused, Reply, Report } from '../model/announcement.js';
-import type { Registry } from '../registry/registry.js';
-import type { CapacityEstimator } from './capacity-estimator.js';
-import type { CheckInPacer } from './check-in-pacer.js';
-import type { RepeatBackoff } from './repeat-backoff.js';
-import { type ReportRateLimiter, replyOf } from './report-rate-limiter.js';
-import { originOf, type SourceRateLimiter } from './source-rates.js';
+import { callHomePort } from '../../../shared/model/route.ts';
+import { formatHostPort } from '../../../shared/net/addresses.ts';
+import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.ts';
+import { callHomeAddress } from '../call-home/address.ts';
+import type { Outcome, Refused, Reply, Report } from '../model/announcement.ts';
+import type { Registry } from '../registry/registry.ts';
+import type { CapacityEstimator } from './capacity-estimator.ts';
+import type { CheckInPacer } from './check-in-pacer.ts';
+import type { RepeatBackoff } from './repeat-backoff.ts';
+import { type ReportRateLimiter, replyOf } from './report-rate-limiter.ts';
+import { originOf, type SourceRateLimiter } from './source-rates.ts';
 
 export interface IntakeOptions {
   readonly registry: Registry;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RefusalLog, type RefusalSummary } from './refusals.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RefusalLog, type RefusalSummary } from './refusals.ts';
 
 function setUp() {
   const clock = new FakeClock();

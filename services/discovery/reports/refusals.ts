@@ -1,9 +1,9 @@
 // Summarises refused reports for the log, at most once a minute for each reason, so that operators can see why
 // nodes are missing.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.js';
-import type { RefusalReason as ReportRefusalReason } from '../model/announcement.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { HandshakeFailure } from '../../../shared/grpc/server/handshake-watcher.ts';
+import type { RefusalReason as ReportRefusalReason } from '../model/announcement.ts';
 
 export type RefusalReason = ReportRefusalReason | HandshakeFailure['reason'];
 

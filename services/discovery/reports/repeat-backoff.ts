@@ -2,9 +2,9 @@
 // acknowledgement skips to the maximum.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { Report } from '../model/announcement.js';
-import { isSameBoot } from '../model/boot.js';
-import { hasSameCheckIn, type Lease } from '../registry/lease.js';
+import type { Report } from '../model/announcement.ts';
+import { isSameBoot } from '../model/boot.ts';
+import { hasSameCheckIn, type Lease } from '../registry/lease.ts';
 
 export interface RepeatBackoffOptions {
   readonly maxIntervalMs: number;

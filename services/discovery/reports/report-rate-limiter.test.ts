@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { CapacityEstimator } from './capacity-estimator.js';
-import { ReportRateLimiter } from './report-rate-limiter.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { CapacityEstimator } from './capacity-estimator.ts';
+import { ReportRateLimiter } from './report-rate-limiter.ts';
 
 const options = { reportIntervalMs: 10_000, maxReportsPerSecond: 500 };
 

@@ -1,10 +1,10 @@
 // The global rate limit for reports. It chooses each node's report interval, and uses a token bucket to refuse
 // excess reports with staggered retry delays.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Reply } from '../model/announcement.js';
-import type { CapacityEstimator } from './capacity-estimator.js';
-import { ReportScheduler } from './report-scheduler.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Reply } from '../model/announcement.ts';
+import type { CapacityEstimator } from './capacity-estimator.ts';
+import { ReportScheduler } from './report-scheduler.ts';
 
 export interface ReportRateLimiterOptions {
   readonly reportIntervalMs: number;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { ReportScheduler } from './report-scheduler.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { ReportScheduler } from './report-scheduler.ts';
 
 function scheduleMany(
   scheduler: ReportScheduler,

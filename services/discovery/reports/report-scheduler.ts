@@ -1,7 +1,7 @@
 // Assigns each node a second for its next report. If all nodes got the same interval, a fleet that arrived in one
 // burst would keep reporting in bursts for hours.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 
 /** Reports that are due later than this are not scheduled. */
 const horizonSeconds = 3600;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { originOf, SourceRateLimiter } from './source-rates.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { originOf, SourceRateLimiter } from './source-rates.ts';
 
 test('delays a source above its limit without affecting others', async () => {
   const clock = new FakeClock();

@@ -1,7 +1,7 @@
 // A fixed-window rate limit on the reports from each source address.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { isIpv6, parseIp } from '../../../shared/net/addresses.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { isIpv6, parseIp } from '../../../shared/net/addresses.ts';
 
 const windowMs = 1000;
 

@@ -1,12 +1,12 @@
 // Creates the provisioning token verifier from the jwt_verify_cert setting.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
-import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { RevokedTokens } from '../../../shared/trust/revoked-tokens.ts';
+import { TokenVerifier } from '../../../shared/trust/token-verifier.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.ts';
 
 /** A fleet normally shares one token, or a few. */
 const tokenCacheSize = 10_000;

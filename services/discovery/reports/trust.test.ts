@@ -1,14 +1,14 @@
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { certificateSha256, signReport } from '../../../shared/trust/report-envelope.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { identity } from '../../../test/support/node-events.js';
-import { Bindings } from '../registry/bindings.js';
-import { type Envelope, ReportTrust } from './trust.js';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { keyFingerprint } from '../../../shared/trust/node-key.ts';
+import { certificateSha256, signReport } from '../../../shared/trust/report-envelope.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { identity } from '../../../test/support/node-events.ts';
+import { Bindings } from '../registry/bindings.ts';
+import { type Envelope, ReportTrust } from './trust.ts';
 
 const report = Buffer.from('report content');
 const none: Buffer = Buffer.of();

@@ -1,22 +1,22 @@
 // Authenticates a report by its boot's signature, and authorises it by its node key or its provisioning token.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { BootKeyCache } from '../../../shared/trust/boot-keys.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { BootKeyCache } from '../../../shared/trust/boot-keys.ts';
 import {
   identityProblem,
   limitedTokenNeedsKey,
   type ProvisioningClaims,
-} from '../../../shared/trust/provisioning-token.js';
+} from '../../../shared/trust/provisioning-token.ts';
 import {
   type Sender,
   type StreamProof,
   verifyReport,
   verifyStreamProof,
-} from '../../../shared/trust/report-envelope.js';
-import type { TokenVerifier } from '../../../shared/trust/token-verifier.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { RefusalReason, Refused } from '../model/announcement.js';
-import type { Bindings, Machine } from '../registry/bindings.js';
+} from '../../../shared/trust/report-envelope.ts';
+import type { TokenVerifier } from '../../../shared/trust/token-verifier.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { RefusalReason, Refused } from '../model/announcement.ts';
+import type { Bindings, Machine } from '../registry/bindings.ts';
 
 /** A signed report. */
 export interface Envelope {

@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import type { NodeEvent } from '../model/node-event.js';
-import { EventLog, OutOfRangeError } from './event-log.js';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import { EventLog, OutOfRangeError } from './event-log.ts';
 
 const { signal } = new AbortController();
 const harness = new RegistryHarness();

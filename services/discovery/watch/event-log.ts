@@ -1,7 +1,7 @@
 // An in-memory ring buffer of this process's node events.
 
 import { EventEmitter, once } from 'node:events';
-import type { NodeEvent } from '../model/node-event.js';
+import type { NodeEvent } from '../model/node-event.ts';
 
 /** A cursor into the events of one discovery process. */
 export interface Position {

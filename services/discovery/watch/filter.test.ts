@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { everyNode, matches, newFilter } from './filter.js';
+import { everyNode, matches, newFilter } from './filter.ts';
 
 const node = { component: 'provision_mode_server', labels: { rack: 'r1', room: 'a' } };
 

@@ -1,6 +1,6 @@
 // Filters nodes by component and labels.
 
-import { defaultComponent, type Labels, type Node } from '../model/node.js';
+import { defaultComponent, type Labels, type Node } from '../model/node.ts';
 
 export interface NodeFilter {
   /** The node's component must be one of these. An empty set matches all. */

@@ -1,9 +1,9 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.js';
-import { EventLog, type Position } from './event-log.js';
-import { everyNode, type NodeFilter, newFilter } from './filter.js';
-import { OvertakenError, type WatchItem, watch } from './watch.js';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { RegistryHarness } from '../../../test/support/harnesses/registry-harness.ts';
+import { EventLog, type Position } from './event-log.ts';
+import { everyNode, type NodeFilter, newFilter } from './filter.ts';
+import { OvertakenError, type WatchItem, watch } from './watch.ts';
 
 const stops: AbortController[] = [];
 

@@ -4,11 +4,11 @@
 // on the same stream. After SYNCED the stream fails, because a second snapshot would make the resume position
 // ambiguous.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { NodeEvent } from '../model/node-event.js';
-import { type Lease, nodeOf } from '../registry/lease.js';
-import { type EventLog, OutOfRangeError, type Position } from './event-log.js';
-import { matches, type NodeFilter } from './filter.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import { type Lease, nodeOf } from '../registry/lease.ts';
+import { type EventLog, OutOfRangeError, type Position } from './event-log.ts';
+import { matches, type NodeFilter } from './filter.ts';
 
 /** The state that a snapshot is built from. It must be safe to iterate while it changes. */
 export interface SnapshotSource {

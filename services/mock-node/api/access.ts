@@ -1,7 +1,7 @@
 // The access table of NodeAgentService. Every RPC is open at the TLS level, because the agent authenticates
 // callers by proof instead of by client certificate.
 
-import type { AccessTable } from '../../../shared/grpc/server/access.js';
+import type { AccessTable } from '../../../shared/grpc/server/access.ts';
 
 export const agentAccess: AccessTable = {
   Identify: 'OPEN',

@@ -1,12 +1,12 @@
 // Routes each call to the mock node that it was dialled for, injects faults around it, and counts it.
 
 import { status } from '@grpc/grpc-js';
-import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.js';
-import type { Dispatcher, ServedRpc } from '../../../shared/agent/api/service.js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { RpcError, type StatusName, statusName } from '../../../shared/grpc/errors.js';
-import { withFaults } from '../faults/faulty-agent.js';
-import { type FaultInjector, type FaultTarget, UnansweredError } from '../faults/injection.js';
+import { nodeDownError, toRpcError } from '../../../shared/agent/api/refusals.ts';
+import type { Dispatcher, ServedRpc } from '../../../shared/agent/api/service.ts';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { RpcError, type StatusName, statusName } from '../../../shared/grpc/errors.ts';
+import { withFaults } from '../faults/faulty-agent.ts';
+import { type FaultInjector, type FaultTarget, UnansweredError } from '../faults/injection.ts';
 
 export interface DispatcherOptions {
   /**

@@ -4,31 +4,31 @@
 
 import type { Socket } from 'node:net';
 import type { ServerCredentials } from '@grpc/grpc-js';
-import { hookOutputService } from '../../../shared/agent/api/hook-output-service.js';
-import { releaseService } from '../../../shared/agent/api/release-service.js';
+import { hookOutputService } from '../../../shared/agent/api/hook-output-service.ts';
+import { releaseService } from '../../../shared/agent/api/release-service.ts';
 import {
   agentLimits,
   createNodeAgentApi,
   maxRequestBytes,
   provisionerOnlyAccess,
-} from '../../../shared/agent/api/service.js';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.js';
-import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.js';
-import type { Quota } from '../../../shared/net/connection-limiter.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { SwarmCallHome } from '../boot/call-home.js';
-import type { Effect, FaultedRpc } from '../faults/fault.js';
-import type { FaultInjector, FaultTarget } from '../faults/injection.js';
-import { DeadConnections } from '../personas/dead-connections.js';
-import type { ConnectionHandling } from '../personas/persona.js';
-import { loopbackHost, loopbackIndex } from '../swarm/names.js';
-import { agentAccess } from './access.js';
-import { createDispatcher, type DispatcherOptions } from './dispatcher.js';
-import { GarbledReplies } from './garbled.js';
+} from '../../../shared/agent/api/service.ts';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.ts';
+import type { Authenticator } from '../../../shared/grpc/server/access.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.ts';
+import { formatHostPort, parseHostPort, unmapIp } from '../../../shared/net/addresses.ts';
+import type { Quota } from '../../../shared/net/connection-limiter.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { SwarmCallHome } from '../boot/call-home.ts';
+import type { Effect, FaultedRpc } from '../faults/fault.ts';
+import type { FaultInjector, FaultTarget } from '../faults/injection.ts';
+import { DeadConnections } from '../personas/dead-connections.ts';
+import type { ConnectionHandling } from '../personas/persona.ts';
+import { loopbackHost, loopbackIndex } from '../swarm/names.ts';
+import { agentAccess } from './access.ts';
+import { createDispatcher, type DispatcherOptions } from './dispatcher.ts';
+import { GarbledReplies } from './garbled.ts';
 
 /** SINGLE: one node at any address. LOOPBACK: one address per node. PORTS: one port per node. */
 export type Addressing = 'SINGLE' | 'LOOPBACK' | 'PORTS';

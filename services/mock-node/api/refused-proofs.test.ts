@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RefusedProofs } from './refused-proofs.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RefusedProofs } from './refused-proofs.ts';
 
 test('warns about the first refused proof immediately, then once a minute with a count', async () => {
   const [clock, warnings] = [new FakeClock(), [] as string[]];

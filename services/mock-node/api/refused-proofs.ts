@@ -1,7 +1,7 @@
 // Logs a rate-limited warning about refused proofs, which usually indicate mismatched provisioning secrets.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.ts';
 
 export class RefusedProofs {
   readonly #warning: ThrottledWarning;

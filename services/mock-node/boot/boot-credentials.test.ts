@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import type { ServerCredentials } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
-import { SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { signReport, verifyReport } from '../../../shared/trust/report-envelope.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { type BootCredentialsOptions, bootCredentials, noLocalTrust } from './boot-credentials.js';
+import { SiteCa } from '../../../shared/agent/site-ca/site-ca.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { signReport, verifyReport } from '../../../shared/trust/report-envelope.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { type BootCredentialsOptions, bootCredentials, noLocalTrust } from './boot-credentials.ts';
 
 const identity = parseIdentity('web-1.example.net') ?? expect.fail();
 const report = Buffer.from('report');

@@ -1,19 +1,19 @@
 // Creates the credentials for each boot: certificate, token, secret and registry client.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
-import type { BootCredentials } from '../../../shared/agent/boot.js';
-import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { LocalTrust, SiteCa } from '../../../shared/agent/site-ca/site-ca.js';
-import type { Clock } from '../../../shared/async/clock.js';
+import type { BootCredentials } from '../../../shared/agent/boot.ts';
+import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import type { LocalTrust, SiteCa } from '../../../shared/agent/site-ca/site-ca.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
 import {
   fixedServerCredentials,
   verifyingServerCredentials,
-} from '../../../shared/grpc/server/server-credentials.js';
-import { memoizeLast } from '../../../shared/memoize-last.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { Registries } from './registries.js';
-import type { NodeToken, TokenFile } from './token-file.js';
+} from '../../../shared/grpc/server/server-credentials.ts';
+import { memoizeLast } from '../../../shared/memoize-last.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { Registries } from './registries.ts';
+import type { NodeToken, TokenFile } from './token-file.ts';
 
 export interface MockBootCredentials extends BootCredentials {
   /** Returns undefined without TLS. */

@@ -1,13 +1,13 @@
 // Lets mock nodes call home. All nodes share one gRPC server without a port, which receives their tunnels.
 
 import type { Socket } from 'node:net';
-import type { CallHomeClient } from '../../../shared/agent/call-home/call-home-client.js';
-import { CallHomeRegistry } from '../../../shared/agent/call-home/call-home-registry.js';
-import type { ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { tunnelAuthority } from '../../../shared/tunnel/protocol.js';
+import type { CallHomeClient } from '../../../shared/agent/call-home/call-home-client.ts';
+import { CallHomeRegistry } from '../../../shared/agent/call-home/call-home-registry.ts';
+import type { ReportCredentials } from '../../../shared/agent/reports/registry-client.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { tunnelAuthority } from '../../../shared/tunnel/protocol.ts';
 
 export interface SwarmCallHomeOptions {
   readonly identities: readonly Identity[];

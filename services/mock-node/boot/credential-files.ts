@@ -1,11 +1,11 @@
 // Reads the credential files that --jwt-file, --secret-file and --ca specify.
 
 import { createHash, X509Certificate } from 'node:crypto';
-import type { Clock } from '../../../shared/async/clock.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { readText, TokenFile } from './token-file.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { readText, TokenFile } from './token-file.ts';
 
 /**
  * Reads all credential files.

@@ -1,7 +1,7 @@
 import { beforeAll, beforeEach, expect, test } from 'vitest';
-import { makeAuthority, type TestCertificate } from '../../../test/support/certificates.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { Registries, type RegistriesOptions } from './registries.js';
+import { makeAuthority, type TestCertificate } from '../../../test/support/certificates.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { Registries, type RegistriesOptions } from './registries.ts';
 
 let authority: TestCertificate;
 let warnings: string[];

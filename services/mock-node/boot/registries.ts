@@ -1,17 +1,17 @@
 // Pools the clients that report to discovery, with one client for each trust anchor. With TLS, a node that
 // cannot verify discovery does not report, so its token never goes to an unverified peer.
 
-import { CallHomeClient } from '../../../shared/agent/call-home/call-home-client.js';
-import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.js';
-import type { Registry } from '../../../shared/agent/reports/report.js';
-import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.js';
-import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import type { RpcError } from '../../../shared/grpc/errors.js';
-import { hasPin } from '../../../shared/trust/ca-pin.js';
-import type { SwarmCallHome } from './call-home.js';
+import { CallHomeClient } from '../../../shared/agent/call-home/call-home-client.ts';
+import { RegistryClient, type ReportCredentials } from '../../../shared/agent/reports/registry-client.ts';
+import type { Registry } from '../../../shared/agent/reports/report.ts';
+import { ReportFailureLog } from '../../../shared/agent/reports/report-failure-log.ts';
+import type { CaRecovery } from '../../../shared/agent/site-ca/recovery.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { type RegistryAnchor, registryCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import type { RpcError } from '../../../shared/grpc/errors.ts';
+import { hasPin } from '../../../shared/trust/ca-pin.ts';
+import type { SwarmCallHome } from './call-home.ts';
 
 export interface RegistriesOptions {
   /** The host:port of discovery's node listener. */

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { StartError } from '../../../shared/process/start-error.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { SiteKeys } from '../../../test/support/site-keys.js';
-import { TokenFile } from './token-file.js';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { SiteKeys } from '../../../test/support/site-keys.ts';
+import { TokenFile } from './token-file.ts';
 
 const site = new SiteKeys();
 const now = 1_900_000_000;

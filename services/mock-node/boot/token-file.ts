@@ -1,11 +1,11 @@
 // Reads the provisioning token from --jwt-file, and reloads it for each boot.
 
-import { messageOf } from '../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
 
 export interface NodeToken {
   readonly text: Secret;

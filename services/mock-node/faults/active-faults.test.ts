@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { ActiveFaults, type FaultHit } from './active-faults.js';
-import type { FaultedRpc } from './fault.js';
-import { formatEffect, formatFault, parseFaults } from './parse.js';
+import { ActiveFaults, type FaultHit } from './active-faults.ts';
+import type { FaultedRpc } from './fault.ts';
+import { formatEffect, formatFault, parseFaults } from './parse.ts';
 
 /** @param draws the random numbers to return in order, followed by 0 */
 function setUp(list: string, draws: number[] = []) {

@@ -1,7 +1,7 @@
 // Holds the active faults and selects the ones that trigger on each call, by pattern, probability and hit
 // limit.
 
-import type { Random } from '../../../shared/async/random.js';
+import type { Random } from '../../../shared/async/random.ts';
 import {
   activationWord,
   type Effect,
@@ -11,7 +11,7 @@ import {
   rpcWordOf,
   type Timing,
   timingOf,
-} from './fault.js';
+} from './fault.ts';
 
 /** One triggering of a fault. */
 export interface FaultHit {

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../test/support/node-events.js';
-import { loadFaultConfig } from './fault-config.js';
-import { parseFaults } from './parse.js';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { identity } from '../../../test/support/node-events.ts';
+import { loadFaultConfig } from './fault-config.ts';
+import { parseFaults } from './parse.ts';
 
 /** Loads faults for the named nodes and captures the warnings. */
 async function load(list: string, names: readonly string[]) {

@@ -1,14 +1,14 @@
 // Combines the faults from --fault and --fault-file, and logs their changes and hits.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { ActiveFaults, type FaultHit, matcher } from './active-faults.js';
-import { activationWord, type EffectKind, type Fault, rpcWordOf } from './fault.js';
-import { FaultFile } from './fault-file.js';
-import { FaultInjector } from './injection.js';
-import { formatEffect, formatFaults } from './parse.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { ActiveFaults, type FaultHit, matcher } from './active-faults.ts';
+import { activationWord, type EffectKind, type Fault, rpcWordOf } from './fault.ts';
+import { FaultFile } from './fault-file.ts';
+import { FaultInjector } from './injection.ts';
+import { formatEffect, formatFaults } from './parse.ts';
 
 export interface FaultConfigOptions {
   /** The faults from --fault. */

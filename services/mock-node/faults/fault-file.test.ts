@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { StartError } from '../../../shared/process/start-error.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { FaultFile } from './fault-file.js';
-import { formatFaults } from './parse.js';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { FaultFile } from './fault-file.ts';
+import { formatFaults } from './parse.ts';
 
 let clock: FakeClock;
 /** The file's content, or the error that reading it throws. */

@@ -1,12 +1,12 @@
 // Loads --fault-file and polls it for changes.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
-import { FilePoller, type PollTrigger } from '../../../shared/files/file-poller.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import type { Fault } from './fault.js';
-import { readFaultText } from './fault-text.js';
-import { parseFaults } from './parse.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { FilePoller, type PollTrigger } from '../../../shared/files/file-poller.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import type { Fault } from './fault.ts';
+import { readFaultText } from './fault-text.ts';
+import { parseFaults } from './parse.ts';
 
 export interface FaultFileOptions {
   readonly path: string;

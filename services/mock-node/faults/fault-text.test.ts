@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { readFaultText } from './fault-text.js';
+import { readFaultText } from './fault-text.ts';
 
 let folder: string;
 let path: string;

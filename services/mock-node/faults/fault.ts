@@ -1,6 +1,6 @@
 // Defines an injected fault: the calls that it matches, its effect on them, and how often it triggers.
 
-import type { StatusName } from '../../../shared/grpc/errors.js';
+import type { StatusName } from '../../../shared/grpc/errors.ts';
 
 /** Maps the RPC keywords of the fault syntax to RPC names. */
 export const rpcOfWord = {

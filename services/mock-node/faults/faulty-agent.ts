@@ -1,10 +1,10 @@
 // Decorates an agent with the injected faults that change a call's result.
 
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import type { IneffectiveRelease } from '../platform/mock-platform.js';
-import type { Effects } from './injection.js';
-import { overrideCalls } from './override-calls.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import type { IneffectiveRelease } from '../platform/mock-platform.ts';
+import type { Effects } from './injection.ts';
+import { overrideCalls } from './override-calls.ts';
 
 /** Returns the agent to use for one call. */
 export function withFaults(agent: ServedAgent, effects: Effects): ServedAgent {

@@ -1,11 +1,11 @@
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { ActiveFaults } from './active-faults.js';
-import type { FaultedRpc } from './fault.js';
-import { FaultInjector, UnansweredError } from './injection.js';
-import { parseFaults } from './parse.js';
+import { RefusedError } from '../../../shared/agent/core/refusal.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { ActiveFaults } from './active-faults.ts';
+import type { FaultedRpc } from './fault.ts';
+import { FaultInjector, UnansweredError } from './injection.ts';
+import { parseFaults } from './parse.ts';
 
 let clock: FakeClock;
 let injector: FaultInjector;

@@ -1,10 +1,10 @@
 // Applies the effects of injected faults around the execution of a call.
 
 import { status } from '@grpc/grpc-js';
-import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { type Effect, type EffectKind, type FaultedRpc, timingOf } from './fault.js';
+import { RefusedError } from '../../../shared/agent/core/refusal.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { type Effect, type EffectKind, type FaultedRpc, timingOf } from './fault.ts';
 
 /** The node and connection that a call's faults act on. */
 export interface FaultTarget {

@@ -1,6 +1,6 @@
 // Builds an agent decorator from a set of replacement methods.
 
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
 
 /** Returns an agent that uses `calls` for the methods that it defines, and `agent` for all others. */
 export function overrideCalls(agent: ServedAgent, calls: Partial<ServedAgent>): ServedAgent {

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { effectKinds, type Fault, onlyFor, plainKinds, rpcWords } from './fault.js';
-import { formatFault, formatFaults, parseFault, parseFaults } from './parse.js';
+import { effectKinds, type Fault, onlyFor, plainKinds, rpcWords } from './fault.ts';
+import { formatFault, formatFaults, parseFault, parseFaults } from './parse.ts';
 
 const always = { identity: '*', probability: 1, times: Number.POSITIVE_INFINITY };
 

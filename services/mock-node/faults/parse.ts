@@ -2,10 +2,10 @@
 // `[IDENTITY/]RPC:KIND[:VALUE][:PROBABILITY][:xTIMES]`.
 
 import { status } from '@grpc/grpc-js';
-import { durationMs, formatDuration } from '../../../shared/config/durations.js';
-import { suggestion } from '../../../shared/config/nearest.js';
-import { messageOf } from '../../../shared/errors.js';
-import { quote } from '../../../shared/text.js';
+import { durationMs, formatDuration } from '../../../shared/config/durations.ts';
+import { suggestion } from '../../../shared/config/nearest.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { quote } from '../../../shared/text.ts';
 import {
   activationWord,
   type Effect,
@@ -14,7 +14,7 @@ import {
   onlyFor,
   rpcWords,
   runKinds,
-} from './fault.js';
+} from './fault.ts';
 
 /** An item is not a valid fault. The message quotes it, describes the expected form and may suggest a fix. */
 class FaultSyntaxError extends Error {

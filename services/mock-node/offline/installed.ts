@@ -4,13 +4,13 @@
 import { X509Certificate } from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { credentialFilesOf } from '../../../shared/agent/state/credential-files.js';
-import { manifestPath, settingsFile } from '../../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../../shared/agent/state/manifest.js';
-import { parseSettings } from '../../../shared/agent/state/settings.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import type { CredentialKind } from '../../../shared/model/installation.js';
-import { helperFilesFolder, isHelperFile } from '../platform/helper-files.js';
+import { credentialFilesOf } from '../../../shared/agent/state/credential-files.ts';
+import { manifestPath, settingsFile } from '../../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../../shared/agent/state/manifest.ts';
+import { parseSettings } from '../../../shared/agent/state/settings.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import type { CredentialKind } from '../../../shared/model/installation.ts';
+import { helperFilesFolder, isHelperFile } from '../platform/helper-files.ts';
 
 export interface InstalledFile {
   /** The path on the simulated machine. A relative path is in the agent's own directory. */

@@ -1,3 +1,3 @@
 // Lets the demo predict how many nodes of a swarm get each persona.
 
-export { countsOf } from '../personas/assignment.js';
+export { countsOf } from '../personas/assignment.ts';

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { countsOf, type PersonaWeights, personasOf } from './assignment.js';
-import { misbehaviours } from './misbehaviour.js';
-import { type PersonaName, personaNames } from './persona.js';
+import { countsOf, type PersonaWeights, personasOf } from './assignment.ts';
+import { misbehaviours } from './misbehaviour.ts';
+import { type PersonaName, personaNames } from './persona.ts';
 
 const mixed = { healthy: 70, slow: 10, dead: 8, flapping: 5, looping: 3, cloned: 2, lying: 2 };
 

@@ -3,9 +3,9 @@
 //
 // Each clone counts as one node, so a swarm has one identity fewer than nodes for each pair of clones.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import { identityOf } from '../swarm/names.js';
-import { type Persona, type PersonaName, personaNames, personaOf } from './persona.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { identityOf } from '../swarm/names.ts';
+import { type Persona, type PersonaName, personaNames, personaOf } from './persona.ts';
 
 /** The relative share of each persona. A missing weight is 0. */
 export type PersonaWeights = Readonly<Partial<Record<PersonaName, number>>>;

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { DeadConnections } from './dead-connections.js';
-import type { ConnectionHandling } from './persona.js';
+import { DeadConnections } from './dead-connections.ts';
+import type { ConnectionHandling } from './persona.ts';
 
 /** Opens a connection and offers it to `dead`. Returns the client socket and whether it was intercepted. */
 async function connectTo(

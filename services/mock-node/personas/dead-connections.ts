@@ -1,7 +1,7 @@
 // Handles connections to dead nodes: resets them, or keeps them open without responding, even to a handshake.
 
 import type { Socket } from 'node:net';
-import type { ConnectionHandling } from './persona.js';
+import type { ConnectionHandling } from './persona.ts';
 
 export class DeadConnections {
   readonly #open = new Set<Socket>();

@@ -2,7 +2,7 @@
 // deadline. One delay always applies, and each of the others is added with probability 0.5, so all sums are
 // equally likely.
 
-import { type Fault, type RpcWord, rpcWords } from '../faults/fault.js';
+import { type Fault, type RpcWord, rpcWords } from '../faults/fault.ts';
 
 const baseDelayMs = 200;
 const extraDelaysMs = [400, 800, 1_600];

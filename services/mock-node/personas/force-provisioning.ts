@@ -1,8 +1,8 @@
 // Keeps provisioning enabled regardless of the configuration, for the looping and lying personas.
 
 import { basename } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
-import { settingsFile } from '../../../shared/agent/state/layout.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import { settingsFile } from '../../../shared/agent/state/layout.ts';
 
 const key = 'plugin.choria.server.provision';
 

@@ -1,6 +1,6 @@
 // Defines the misbehaviours of the lying persona, and how the provisioner detects each.
 
-import type { Effect, Fault, RpcWord } from '../faults/fault.js';
+import type { Effect, Fault, RpcWord } from '../faults/fault.ts';
 
 export type MisbehaviourKind =
   /** Signs a different challenge. With `features.ed25519`, the run fails with KEY_PROOF_INVALID. */

@@ -1,16 +1,16 @@
 import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { verifyChallenge } from '../../../shared/trust/challenge.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import { SiteKeys } from '../../../test/support/site-keys.js';
-import { enableProvisioning, withProvisioningForced } from './force-provisioning.js';
-import { type MisbehaviourKind, misbehaviours } from './misbehaviour.js';
-import { type PersonaName, personaOf } from './persona.js';
-import { withPersona } from './persona-agent.js';
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { verifyChallenge } from '../../../shared/trust/challenge.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.ts';
+import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import { SiteKeys } from '../../../test/support/site-keys.ts';
+import { enableProvisioning, withProvisioningForced } from './force-provisioning.ts';
+import { type MisbehaviourKind, misbehaviours } from './misbehaviour.ts';
+import { type PersonaName, personaOf } from './persona.ts';
+import { withPersona } from './persona-agent.ts';
 
 const provisioned = { 'plugin.choria.server.provision': 'false' };
 const nonce = randomBytes(32);

@@ -1,12 +1,12 @@
 // Decorates an agent with the changes that its persona makes to requests and replies.
 
 import { createHash, generateKeyPairSync, sign } from 'node:crypto';
-import type { ServedAgent } from '../../../shared/agent/core/agent.js';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { overrideCalls } from '../faults/override-calls.js';
-import { enableProvisioning } from './force-provisioning.js';
-import type { Persona } from './persona.js';
+import type { ServedAgent } from '../../../shared/agent/core/agent.ts';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { overrideCalls } from '../faults/override-calls.ts';
+import { enableProvisioning } from './force-provisioning.ts';
+import type { Persona } from './persona.ts';
 
 /** Returns the decorated agent, or the agent itself if the persona changes nothing. */
 export function withPersona(agent: ServedAgent, persona: Persona): ServedAgent {

@@ -1,8 +1,8 @@
 // Defines each persona's behaviour as data.
 
-import type { Fault } from '../faults/fault.js';
-import { delays } from './delays.js';
-import { type Misbehaviour, misbehaviours } from './misbehaviour.js';
+import type { Fault } from '../faults/fault.ts';
+import { delays } from './delays.ts';
+import { type Misbehaviour, misbehaviours } from './misbehaviour.ts';
 
 /** The order is used in messages and to break ties. */
 export const personaNames = [

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { diskFiles } from '../../../shared/agent/state/files.js';
-import { type FaultedRpc, rpcOfWord } from '../faults/fault.js';
-import { personasOf } from './assignment.js';
-import type { PersonaName } from './persona.js';
-import { SwarmPersonas } from './swarm-personas.js';
+import { diskFiles } from '../../../shared/agent/state/files.ts';
+import { type FaultedRpc, rpcOfWord } from '../faults/fault.ts';
+import { personasOf } from './assignment.ts';
+import type { PersonaName } from './persona.ts';
+import { SwarmPersonas } from './swarm-personas.ts';
 
 /** Returns the personas of a swarm with one node. */
 function only(name: PersonaName, random: () => number = Math.random): SwarmPersonas {

@@ -1,14 +1,14 @@
 // Looks up each node's persona and provides its behaviour to the listeners and the node.
 
-import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
-import type { Files } from '../../../shared/agent/state/files.js';
-import type { Random } from '../../../shared/async/random.js';
-import { ActiveFaults } from '../faults/active-faults.js';
-import type { Effect, FaultedRpc } from '../faults/fault.js';
-import type { AssignedPersona } from './assignment.js';
-import { withProvisioningForced } from './force-provisioning.js';
-import { type ConnectionHandling, type PersonaName, personaNames } from './persona.js';
-import { withPersona } from './persona-agent.js';
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.ts';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { ActiveFaults } from '../faults/active-faults.ts';
+import type { Effect, FaultedRpc } from '../faults/fault.ts';
+import type { AssignedPersona } from './assignment.ts';
+import { withProvisioningForced } from './force-provisioning.ts';
+import { type ConnectionHandling, type PersonaName, personaNames } from './persona.ts';
+import { withPersona } from './persona-agent.ts';
 
 /** A persona's overrides for a node. An undefined field uses the swarm's setting. */
 export interface Behaviour {

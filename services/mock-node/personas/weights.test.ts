@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { parseWeights } from './weights.js';
+import { parseWeights } from './weights.ts';
 
 test('weights are whole or decimal numbers', () => {
   expect(parseWeights('healthy=70,slow=0.5, dead = 0')).toEqual({ healthy: 70, slow: 0.5, dead: 0 });

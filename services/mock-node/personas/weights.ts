@@ -1,8 +1,8 @@
 // Parses the value of --personas.
 
-import { suggestion } from '../../../shared/config/nearest.js';
-import type { PersonaWeights } from './assignment.js';
-import { type PersonaName, personaNames } from './persona.js';
+import { suggestion } from '../../../shared/config/nearest.ts';
+import type { PersonaWeights } from './assignment.ts';
+import { type PersonaName, personaNames } from './persona.ts';
 
 const form = 'expected NAME=WEIGHT[,NAME=WEIGHT...]';
 

@@ -1,8 +1,8 @@
 // Invents facts with the names that the real agent reports, so that a site's templates can read them.
 
 import { hash } from 'node:crypto';
-import type { Architecture } from '../../../shared/agent/state/managed-settings.js';
-import type { Identity } from '../../../shared/model/identity.js';
+import type { Architecture } from '../../../shared/agent/state/managed-settings.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
 
 export interface Machine {
   readonly identity: Identity;

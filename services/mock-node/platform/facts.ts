@@ -1,10 +1,10 @@
 // Invents the facts of a mock node. Those of an unmanaged one include nesting, an integer above 2^53 and a fixed
 // key order, to expose code that re-encodes them.
 
-import type { Facts } from '../../../shared/agent/core/inventory.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { agentFactsOf, type Machine } from './agent-facts.js';
+import type { Facts } from '../../../shared/agent/core/inventory.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { agentFactsOf, type Machine } from './agent-facts.ts';
 
 type FactMap = Readonly<Record<string, unknown>>;
 

@@ -1,20 +1,20 @@
 // Records the settings that a managed mock node receives and the hooks that it would run, and simulates the switch to another agent release.
 
 import { join } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
-import { stateDirectory } from '../../../shared/agent/state/layout.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import { stateDirectory } from '../../../shared/agent/state/layout.ts';
 import {
   type Architecture,
   type ManagedSettings,
   storedSettingsSchema,
-} from '../../../shared/agent/state/managed-settings.js';
+} from '../../../shared/agent/state/managed-settings.ts';
 import type {
   CommittedConfiguration,
   NodeState,
   PendingUpdate,
-} from '../../../shared/agent/state/node-state.js';
-import { isNewer } from '../../../shared/model/agent-upgrade.js';
-import { simulateHooks } from './simulated-hooks.js';
+} from '../../../shared/agent/state/node-state.ts';
+import { isNewer } from '../../../shared/model/agent-upgrade.ts';
+import { simulateHooks } from './simulated-hooks.ts';
 
 /** Returns the file with the settings of a node's last successful activation, as JSON. */
 export function managedSettingsPath(nodeDirectory: string): string {

@@ -3,11 +3,11 @@
 
 import { createHash, hash } from 'node:crypto';
 import { join, posix } from 'node:path';
-import type { Facts } from '../../../shared/agent/core/inventory.js';
-import { digestOfFacts } from '../../../shared/agent/core/inventory.js';
-import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.js';
-import type { Release } from '../../../shared/agent/core/release.js';
-import type { Files } from '../../../shared/agent/state/files.js';
+import type { Facts } from '../../../shared/agent/core/inventory.ts';
+import { digestOfFacts } from '../../../shared/agent/core/inventory.ts';
+import type { FilePlan, FilePlanRequest, Platform, SslFolder } from '../../../shared/agent/core/platform.ts';
+import type { Release } from '../../../shared/agent/core/release.ts';
+import type { Files } from '../../../shared/agent/state/files.ts';
 import {
   certificateName,
   csrKeyFile,
@@ -15,26 +15,26 @@ import {
   serverTokenFile,
   settingsFile,
   sslFolder,
-} from '../../../shared/agent/state/layout.js';
+} from '../../../shared/agent/state/layout.ts';
 import {
   type CommittedConfiguration,
   failActivation,
   type PendingUpdate,
-} from '../../../shared/agent/state/node-state.js';
-import type { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.js';
-import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { FileOrigins, FileRules } from '../../../shared/model/file-rules.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { defaultFileMode } from '../../../shared/model/node-files.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
-import { formatSshKey } from '../../../shared/trust/ssh.js';
-import { factsOf } from './facts.js';
-import { helperFilesFolder, isHelperFile } from './helper-files.js';
-import type { MockManagement } from './management.js';
-import { Placement } from './placement.js';
-import { findSslFolder } from './ssl-folder.js';
+} from '../../../shared/agent/state/node-state.ts';
+import type { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { enablesProvisioning, parseSettings } from '../../../shared/agent/state/settings.ts';
+import { acceptedUpdate, promoteUpdate } from '../../../shared/agent/state/update.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { FileOrigins, FileRules } from '../../../shared/model/file-rules.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { defaultFileMode } from '../../../shared/model/node-files.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.ts';
+import { formatSshKey } from '../../../shared/trust/ssh.ts';
+import { factsOf } from './facts.ts';
+import { helperFilesFolder, isHelperFile } from './helper-files.ts';
+import type { MockManagement } from './management.ts';
+import { Placement } from './placement.ts';
+import { findSslFolder } from './ssl-folder.ts';
 
 export interface MockPlatformOptions {
   readonly identity: Identity;

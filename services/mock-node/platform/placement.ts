@@ -2,7 +2,7 @@
 // before its key is replaced, so a crash never leaves a certificate beside the wrong key.
 
 import { basename, dirname, join } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
 import {
   certificateName,
   configurationEntries,
@@ -12,13 +12,13 @@ import {
   sslFolder,
   stagedPath,
   stagingDirectory,
-} from '../../../shared/agent/state/layout.js';
+} from '../../../shared/agent/state/layout.ts';
 import type {
   CommittedConfiguration,
   ManifestFile,
   PendingUpdate,
-} from '../../../shared/agent/state/node-state.js';
-import { isHelperFile } from './helper-files.js';
+} from '../../../shared/agent/state/node-state.ts';
+import { isHelperFile } from './helper-files.ts';
 
 export class Placement {
   readonly #directory: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { simulateHooks } from './simulated-hooks.js';
+import { simulateHooks } from './simulated-hooks.ts';
 
 const file = (path: string, sha256: string) => ({ path: `helper-files${path}`, sha256, mode: 0o644 });
 const service = (path: string) => ({ paths: [path], activate: 'start', check: 'ask', deactivate: 'stop' });

@@ -1,15 +1,15 @@
 // Follows the real agent's plan for the services of an activation, without running a command.
 
 import { posix } from 'node:path';
-import type { Change, FileChange, Service } from '../../../shared/agent/services/change.js';
-import { planSteps } from '../../../shared/agent/services/plan.js';
-import { runPlan, type StepRunner } from '../../../shared/agent/services/run-plan.js';
-import type { Plan, StepRecord } from '../../../shared/agent/services/step.js';
-import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import type { ManifestFile } from '../../../shared/agent/state/node-state.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { nodeHooksName } from '../../../shared/model/installation.js';
-import { helperFilesFolder, isHelperFile } from './helper-files.js';
+import type { Change, FileChange, Service } from '../../../shared/agent/services/change.ts';
+import { planSteps } from '../../../shared/agent/services/plan.ts';
+import { runPlan, type StepRunner } from '../../../shared/agent/services/run-plan.ts';
+import type { Plan, StepRecord } from '../../../shared/agent/services/step.ts';
+import type { ManagedSettings } from '../../../shared/agent/state/managed-settings.ts';
+import type { ManifestFile } from '../../../shared/agent/state/node-state.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { nodeHooksName } from '../../../shared/model/installation.ts';
+import { helperFilesFolder, isHelperFile } from './helper-files.ts';
 
 export interface Content {
   readonly files: readonly ManifestFile[];

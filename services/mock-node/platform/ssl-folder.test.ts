@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { findSslFolder } from './ssl-folder.js';
+import { findSslFolder } from './ssl-folder.ts';
 
 const node = '/srv/nodes/web-1';
 

@@ -2,7 +2,7 @@
 // it.
 
 import { basename, posix } from 'node:path';
-import type { SslFolder } from '../../../shared/agent/core/platform.js';
+import type { SslFolder } from '../../../shared/agent/core/platform.ts';
 import {
   caName,
   certificateName,
@@ -13,8 +13,8 @@ import {
   serverTokenFile,
   settingsFile,
   sslFolder,
-} from '../../../shared/agent/state/layout.js';
-import { helperFilesFolder } from './helper-files.js';
+} from '../../../shared/agent/state/layout.ts';
+import { helperFilesFolder } from './helper-files.ts';
 
 const maxPathLength = 1024;
 const maxNameBytes = 255;

@@ -2,8 +2,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, onTestFinished, test } from 'vitest';
-import { coalesceSyncs, diskFiles } from '../../../shared/agent/state/files.js';
-import { MemoryFiles } from './memory-files.js';
+import { coalesceSyncs, diskFiles } from '../../../shared/agent/state/files.ts';
+import { MemoryFiles } from './memory-files.ts';
 
 let folder: string;
 

@@ -2,7 +2,7 @@
 // calls, which would be a large part of a swarm's cost.
 
 import { basename, dirname } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
 
 interface File {
   readonly content: string | Buffer;

@@ -1,8 +1,8 @@
 // Opens the parent directory of the nodes' folders, on disk or in memory.
 
 import { mkdir } from 'node:fs/promises';
-import { coalesceSyncs, diskFiles, type Files } from '../../../shared/agent/state/files.js';
-import { MemoryFiles } from './memory-files.js';
+import { coalesceSyncs, diskFiles, type Files } from '../../../shared/agent/state/files.ts';
+import { MemoryFiles } from './memory-files.ts';
 
 export interface StateRoot {
   readonly directory: string;

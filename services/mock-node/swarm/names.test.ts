@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { identityOf, loopbackHost, loopbackIndex, maxLoopbackNodes } from './names.js';
+import { identityOf, loopbackHost, loopbackIndex, maxLoopbackNodes } from './names.ts';
 
 test('loopback addresses start at 127.1.0.1 and leave out .0 and .255', () => {
   expect([0, 253, 254, 254 * 256 - 1, 254 * 256].map(loopbackHost)).toEqual([

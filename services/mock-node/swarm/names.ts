@@ -1,6 +1,6 @@
 // Derives the identities and loopback addresses of a swarm's nodes from their indexes.
 
-import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.ts';
 
 /** The number of addresses from 127.1.0.1 to 127.255.255.254, excluding those that end in .0 or .255. */
 export const maxLoopbackNodes = 255 * 256 * 254;

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
-import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
-import type { Node } from './node.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.ts';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.ts';
+import type { Node } from './node.ts';
 
 let harness: NodeHarness;
 

@@ -1,8 +1,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { parseFlags } from '../config.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { parseFlags } from '../config.ts';
 
 function parse(flag: string, text: string, ...others: string[]) {
   const path = join(temporaryDirectory(), 'file.json');

@@ -1,13 +1,13 @@
 // Parses the files of --nodes-file, which lists each node with its labels, and of --facts-file.
 
 import * as z from 'zod';
-import { identityField, labelsField } from '../../../shared/agent/fields.js';
-import { architectures } from '../../../shared/agent/state/managed-settings.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import { messageOf } from '../../../shared/errors.js';
-import { readTextFile } from '../../../shared/files/text-file.js';
-import { printable } from '../../../shared/telemetry/printable.js';
-import type { Machine } from '../platform/agent-facts.js';
+import { identityField, labelsField } from '../../../shared/agent/fields.ts';
+import { architectures } from '../../../shared/agent/state/managed-settings.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { readTextFile } from '../../../shared/files/text-file.ts';
+import { printable } from '../../../shared/telemetry/printable.ts';
+import type { Machine } from '../platform/agent-facts.ts';
 
 /** The nodes in a mock node's `--nodes-file`. @limit agent Exit code 2. */
 export const maxNodes = 200_000;

@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.ts';
 
 let harness: NodeHarness;
 

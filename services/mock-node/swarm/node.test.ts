@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { agentOf, digestOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { agentOf, digestOf, NodeHarness } from '../../../test/support/harnesses/node-harness.ts';
 
 let harness: NodeHarness;
 

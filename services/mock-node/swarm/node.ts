@@ -1,15 +1,15 @@
 // Simulates one machine: boots its agent, stops it when a stop is due or on a crash, and boots it again.
 
 import type { ServerCredentials } from '@grpc/grpc-js';
-import { type Boot, type BootOptions, endBoot, startBoot } from '../../../shared/agent/boot.js';
-import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.js';
-import type { PendingStop } from '../../../shared/agent/core/call.js';
-import { backoffMs } from '../../../shared/async/backoff.js';
-import { sleep } from '../../../shared/async/clock.js';
-import type { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { MockBootCredentials } from '../boot/boot-credentials.js';
+import { type Boot, type BootOptions, endBoot, startBoot } from '../../../shared/agent/boot.ts';
+import type { Agent, ServedAgent } from '../../../shared/agent/core/agent.ts';
+import type { PendingStop } from '../../../shared/agent/core/call.ts';
+import { backoffMs } from '../../../shared/async/backoff.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import type { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { MockBootCredentials } from '../boot/boot-credentials.ts';
 
 /**
  * STOPPED: shut down permanently, or not started yet. DOWN: between two boots. For example, a new node is PROVISIONING until

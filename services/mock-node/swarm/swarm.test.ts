@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.js';
-import { Swarm } from './swarm.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { agentOf, NodeHarness } from '../../../test/support/harnesses/node-harness.ts';
+import { Swarm } from './swarm.ts';
 
 let harness: NodeHarness;
 

@@ -1,8 +1,8 @@
 // Manages all nodes of the process: staggers their first boots, counts them by phase and stops them together.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Node, Phase } from './node.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Node, Phase } from './node.ts';
 
 export const phases = [
   'STOPPED',

@@ -1,11 +1,11 @@
 // Validates requests against a schema and reports every invalid field. Defines the arguments that RPCs share.
 
 import * as z from 'zod';
-import { invalidRequest } from '../../../shared/grpc/errors.js';
-import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.js';
-import { type Identity, parseIdentity } from '../../../shared/model/identity.js';
-import { snakeCase } from '../../../shared/text.js';
-import { parseFingerprint } from '../model/fingerprint.js';
+import { invalidRequest } from '../../../shared/grpc/errors.ts';
+import { decodePageToken, pageSizeOf, pageSizeProblem } from '../../../shared/grpc/pages.ts';
+import { type Identity, parseIdentity } from '../../../shared/model/identity.ts';
+import { snakeCase } from '../../../shared/text.ts';
+import { parseFingerprint } from '../model/fingerprint.ts';
 
 /**
  * Validates and parses a request.

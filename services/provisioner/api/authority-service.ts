@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.ts';
 import {
   type ApproveAuthoritiesRequest,
   type AuthorityServiceServer,
@@ -10,19 +10,19 @@ import {
   type GetAuthoritiesRequest,
   ServiceAuthorities,
   ServiceReportState,
-} from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { summariseSiteCas } from '../../../shared/tls/site-cas.js';
-import type { PeerSettings } from '../cluster/peer-settings.js';
-import type { DiscoveryCas } from '../cycle/sightings/discovery-cas.js';
-import type { CaApproval } from '../updates/site-ca/ca-approval.js';
-import { type CaSources, caSettings, nodeCaOf, siteCaOf, sshCaOf } from '../updates/site-ca/loaded-cas.js';
-import { parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { summariseSiteCas } from '../../../shared/tls/site-cas.ts';
+import type { PeerSettings } from '../cluster/peer-settings.ts';
+import type { DiscoveryCas } from '../cycle/sightings/discovery-cas.ts';
+import type { CaApproval } from '../updates/site-ca/ca-approval.ts';
+import { type CaSources, caSettings, nodeCaOf, siteCaOf, sshCaOf } from '../updates/site-ca/loaded-cas.ts';
+import { parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 const approvalSchema = z.object({
   nodeDigest: z.string(),

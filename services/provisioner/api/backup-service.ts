@@ -5,17 +5,17 @@ import {
   type BackupServiceServer,
   BackupServiceService,
   type RecordBackupRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/backup.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
-import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import type { Runtime } from '../model/runtime.js';
-import type { BackupProbe } from '../monitoring/problems/backup-probe.js';
-import { StoreError } from '../state/store/log-store.js';
-import type { SnapshotSink } from '../state/store/snapshot/format.js';
-import { callerOf } from './control-status.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/backup.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { BackupProbe } from '../monitoring/problems/backup-probe.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import type { SnapshotSink } from '../state/store/snapshot/format.ts';
+import { callerOf } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 export interface BackupServiceOptions extends Pick<Runtime, 'log' | 'events'> {
   readonly stores: { export(sink: SnapshotSink): Promise<void> };

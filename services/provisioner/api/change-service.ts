@@ -5,21 +5,21 @@ import {
   ChangeOptions,
   type ChangeServiceServer,
   ChangeServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { storableText } from '../state/records/storable-text.js';
-import { type ChangeHistory, findChange, type ListedChange } from '../updates/changes/change-history.js';
-import type { Changes } from '../updates/changes/changes.js';
-import { choices, identityArgument, identityPageToken, parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
-import { toUndoDefaults, toWireChange, toWireReview } from './convert-change.js';
-import { planTimeoutMs } from './convert-plan.js';
-import { nodeFilterArgument } from './node-filter-argument.js';
-import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } from './revision-service.js';
-import { paceArguments } from './rollout-service.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import { type ChangeHistory, findChange, type ListedChange } from '../updates/changes/change-history.ts';
+import type { Changes } from '../updates/changes/changes.ts';
+import { choices, identityArgument, identityPageToken, parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
+import { toUndoDefaults, toWireChange, toWireReview } from './convert-change.ts';
+import { planTimeoutMs } from './convert-plan.ts';
+import { nodeFilterArgument } from './node-filter-argument.ts';
+import { commitArgument, publishingOff, revisionArgument, withRevisionErrors } from './revision-service.ts';
+import { paceArguments } from './rollout-service.ts';
+import { served } from './rpcs.ts';
 
 /**
  * The nodes that a request for a change skips, and separately those that it names as reviewed.

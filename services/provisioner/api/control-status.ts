@@ -1,14 +1,14 @@
 // Maps errors from operator commands to gRPC statuses, and identifies the caller.
 
 import { status } from '@grpc/grpc-js';
-import type { Caller } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
-import { noRevisionMessage } from '../../../shared/grpc/obstacle.js';
-import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { roles } from '../../../shared/tls/roles.js';
-import { ControlError, type ControlErrorKind } from '../model/control-error.js';
-import { InputError } from '../operator/dry-run/input.js';
+import type { Caller } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
+import { noRevisionMessage } from '../../../shared/grpc/obstacle.ts';
+import type { Authenticator } from '../../../shared/grpc/server/access.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import { roles } from '../../../shared/tls/roles.ts';
+import { ControlError, type ControlErrorKind } from '../model/control-error.ts';
+import { InputError } from '../operator/dry-run/input.ts';
 
 const codes: Readonly<Record<ControlErrorKind, status>> = {
   UNKNOWN_HOST: status.NOT_FOUND,

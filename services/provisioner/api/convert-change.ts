@@ -4,14 +4,14 @@ import type {
   Change,
   PlanChangeResponse,
   UndoDefaults,
-} from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { ListedChange } from '../updates/changes/change-history.js';
-import type { ChangePage } from '../updates/changes/change-plan.js';
-import type { FoundUndo } from '../updates/changes/undo.js';
-import { toWireNodePlan, toWirePlan } from './convert-plan.js';
-import { defaultWaitMs } from './rollout-service.js';
+} from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { ListedChange } from '../updates/changes/change-history.ts';
+import type { ChangePage } from '../updates/changes/change-plan.ts';
+import type { FoundUndo } from '../updates/changes/undo.ts';
+import { toWireNodePlan, toWirePlan } from './convert-plan.ts';
+import { defaultWaitMs } from './rollout-service.ts';
 
 export function toWireChange(change: ListedChange, advised?: FoundUndo, stillFailing: string[] = []): Change {
   const { id, revision, previousRevision, commit, stop, files, paths, undo, leftOut } = change;

@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import type { RunId } from '../../../shared/model/identity.js';
-import { event, sampleEvents } from '../../../test/support/provisioning-events.js';
-import type { ProvisioningEvent } from '../model/event.js';
-import { eventEncoder } from './convert-event.js';
+import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import type { RunId } from '../../../shared/model/identity.ts';
+import { event, sampleEvents } from '../../../test/support/provisioning-events.ts';
+import type { ProvisioningEvent } from '../model/event.ts';
+import { eventEncoder } from './convert-event.ts';
 
 const encode = eventEncoder({ site: 'lab', provisioner: 'p1' });
 const at = Date.UTC(2030, 0, 1);

@@ -2,14 +2,14 @@
 
 import { type DescField, ScalarType } from '@bufbuild/protobuf';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { descriptors } from '../../../shared/grpc/descriptors.js';
-import { toWireServiceProblems } from '../../../shared/grpc/installation.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { activationReason } from '../../../shared/model/activation-failure.js';
-import type { EventOf, ProvisioningEvent } from '../model/event.js';
-import type { EncodeEvent } from '../state/events/log/event-log.js';
-import { toWireSummary } from './convert-summary.js';
+import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { descriptors } from '../../../shared/grpc/descriptors.ts';
+import { toWireServiceProblems } from '../../../shared/grpc/installation.ts';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import { activationReason } from '../../../shared/model/activation-failure.ts';
+import type { EventOf, ProvisioningEvent } from '../model/event.ts';
+import type { EncodeEvent } from '../state/events/log/event-log.ts';
+import { toWireSummary } from './convert-summary.ts';
 
 /** Identifies the provisioner that emits the events. */
 export interface EventOrigin {

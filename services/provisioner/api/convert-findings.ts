@@ -4,17 +4,17 @@ import {
   HealthCounts,
   type Finding as WireFinding,
   type FindingGroup as WireGroup,
-} from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
-import type { Finding, Health } from '../model/finding.js';
-import { findingCodes, type Rule, rules } from '../monitoring/diagnosis/rules.js';
+} from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import type { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { optionalTimestamp, toDuration } from '../../../shared/grpc/time.ts';
+import type { Finding, Health } from '../model/finding.ts';
+import { findingCodes, type Rule, rules } from '../monitoring/diagnosis/rules.ts';
 import {
   type Cell,
   expiryHorizonsMs,
   type FindingGroup,
   type Summary,
-} from '../monitoring/selection/summary.js';
+} from '../monitoring/selection/summary.ts';
 
 /** A member of a later release can send a code that is not in this table. */
 const knownRules: ReadonlyMap<string, Rule> = new Map(Object.entries(rules));

@@ -1,23 +1,23 @@
 // Converts hosts, runs and waits to their API form.
 
-import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState, Outcome, Step } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   Confirmation,
   type Host,
   type Run,
   type Wait,
   WaitCause,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { activationReason } from '../../../shared/model/activation-failure.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import { joinSentences } from '../../../shared/text.js';
-import type { StepName } from '../model/event.js';
-import type { Finding } from '../model/finding.js';
-import type { OutcomeKind } from '../model/outcome.js';
-import { colon } from '../monitoring/diagnosis/format.js';
-import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.js';
-import type { Wait as DomainWait } from '../monitoring/status/waits/wait.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import { activationReason } from '../../../shared/model/activation-failure.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import { joinSentences } from '../../../shared/text.ts';
+import type { StepName } from '../model/event.ts';
+import type { Finding } from '../model/finding.ts';
+import type { OutcomeKind } from '../model/outcome.ts';
+import { colon } from '../monitoring/diagnosis/format.ts';
+import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.ts';
+import type { Wait as DomainWait } from '../monitoring/status/waits/wait.ts';
 
 const none = Buffer.alloc(0);
 

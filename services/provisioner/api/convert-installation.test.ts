@@ -1,11 +1,11 @@
 import { expect, it } from 'vitest';
-import { NodeCondition } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import type { RunId } from '../../../shared/model/identity.js';
-import { quietSite } from '../../../test/support/diagnosis.js';
-import { nodeRecord } from '../../../test/support/node-records.js';
-import type { NodeRecord } from '../model/node-record.js';
-import { diagnose } from '../monitoring/diagnosis/diagnose.js';
-import { toWireRecord } from './node-records.js';
+import { NodeCondition } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import type { RunId } from '../../../shared/model/identity.ts';
+import { quietSite } from '../../../test/support/diagnosis.ts';
+import { nodeRecord } from '../../../test/support/node-records.ts';
+import type { NodeRecord } from '../model/node-record.ts';
+import { diagnose } from '../monitoring/diagnosis/diagnose.ts';
+import { toWireRecord } from './node-records.ts';
 
 const runId = 'r1' as RunId;
 const installation = {

@@ -1,16 +1,16 @@
 // Converts a node's installation and running clone to their wire types.
 
-import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.js';
+import { CredentialKind } from '../../../shared/gen/slipway/node/v1/installation.ts';
 import {
   type InstallationStatus,
   NodeCondition,
   type RunningClone,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
-import { currentInstallation, knownCredentials } from '../model/credential-lifetime.js';
-import type { Diagnosis } from '../model/finding.js';
-import { faultOf, renewalFailureOf } from '../model/node-condition.js';
-import type { NodeRecord } from '../model/node-record.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.ts';
+import { currentInstallation, knownCredentials } from '../model/credential-lifetime.ts';
+import type { Diagnosis } from '../model/finding.ts';
+import { faultOf, renewalFailureOf } from '../model/node-condition.ts';
+import type { NodeRecord } from '../model/node-record.ts';
 
 /** Returns undefined unless the node is confirmed and checks in. */
 export function toInstallationStatus(

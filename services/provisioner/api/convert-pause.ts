@@ -1,8 +1,8 @@
 // Converts the pause state to its API form for GetStatus, Pause and Resume.
 
-import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { toTimestamp } from '../../../shared/grpc/time.js';
-import type { PauseRecord } from '../state/store/pause-store.js';
+import type { PauseStatus } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { toTimestamp } from '../../../shared/grpc/time.ts';
+import type { PauseRecord } from '../state/store/pause-store.ts';
 
 /** Converts the pause record, which is undefined if no operator has paused the provisioner. */
 export function toPauseStatus(record: PauseRecord | undefined): PauseStatus {

@@ -5,13 +5,13 @@ import {
   NodePlan,
   type PlanNodesResponse,
   PlanResult,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { encodePageToken } from '../../../shared/grpc/pages.js';
-import { formatFingerprint } from '../model/fingerprint.js';
-import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.js';
-import type { PlanPage } from '../updates/plan/planner.js';
-import { toWireFinding } from './convert-findings.js';
-import { toWireClone } from './convert-installation.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { encodePageToken } from '../../../shared/grpc/pages.ts';
+import { formatFingerprint } from '../model/fingerprint.ts';
+import { type NodeSelection, ownerFiltersOf } from '../model/node-selection.ts';
+import type { PlanPage } from '../updates/plan/planner.ts';
+import { toWireFinding } from './convert-findings.ts';
+import { toWireClone } from './convert-installation.ts';
 
 /** Applies to a call without a deadline, too. */
 const maxTimeoutMs = 600_000;

@@ -1,6 +1,6 @@
 // Converts the provisioner's status to its API form.
 
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import type {
   BreakerStatus,
   CredentialStatus,
@@ -8,13 +8,13 @@ import type {
   GetStatusResponse,
   LogStatus,
   QueueStatus,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { WatchStatus } from '../cycle/sightings/watch.js';
-import { bySeverity } from '../model/problem.js';
-import type { CredentialState } from '../monitoring/status/credentials.js';
-import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.js';
-import { toPauseStatus } from './convert-pause.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import type { WatchStatus } from '../cycle/sightings/watch.ts';
+import { bySeverity } from '../model/problem.ts';
+import type { CredentialState } from '../monitoring/status/credentials.ts';
+import type { EventLogStatus, ProvisionerStatus } from '../monitoring/status/status.ts';
+import { toPauseStatus } from './convert-pause.ts';
 
 /**
  * Builds the GetStatus response. Fields that do not apply, such as a missing event log or expiry, are unset.

@@ -1,11 +1,11 @@
 // Converts a node's summary and its certificates between domain and wire types.
 
-import { NodeSummary as WireSummary } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { IssuedCertificate as WireCertificate } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { toTimestamp } from '../../../shared/grpc/time.js';
-import { credentialKinds } from '../../../shared/model/installation.js';
-import type { IssuedCertificate } from '../model/issued-certificate.js';
-import type { NodeSummary } from '../model/node-summary.js';
+import { NodeSummary as WireSummary } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { IssuedCertificate as WireCertificate } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { toTimestamp } from '../../../shared/grpc/time.ts';
+import { credentialKinds } from '../../../shared/model/installation.ts';
+import type { IssuedCertificate } from '../model/issued-certificate.ts';
+import type { NodeSummary } from '../model/node-summary.ts';
 
 export function toWireSummary(node: NodeSummary | 'DELETED'): WireSummary {
   if (node === 'DELETED') return WireSummary.create({ deleted: true });

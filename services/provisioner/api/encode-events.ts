@@ -7,9 +7,9 @@ import {
   ListEventsResponse,
   WatchEventsResponse,
   type Gap as WireGap,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import type { LogGap } from '../model/log-reader.js';
-import type { LogReplaced, Position } from '../state/events/watch/start.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import type { LogGap } from '../model/log-reader.ts';
+import type { LogReplaced, Position } from '../state/events/watch/start.ts';
 
 const lengthDelimited = 2;
 const tags = {

@@ -1,11 +1,11 @@
 // Schemas for the position and filter arguments of the event service.
 
 import * as z from 'zod';
-import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { parseIdentity, parseRunId } from '../../../shared/model/identity.js';
-import { type EventFilter, everyEvent } from '../state/events/watch/filter.js';
-import { choices, identityPrefixArgument, invalidIdentityMessage } from './arguments.js';
+import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { parseIdentity, parseRunId } from '../../../shared/model/identity.ts';
+import { type EventFilter, everyEvent } from '../state/events/watch/filter.ts';
+import { choices, identityPrefixArgument, invalidIdentityMessage } from './arguments.ts';
 
 const uuidPattern = /^[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 

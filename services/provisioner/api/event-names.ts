@@ -1,7 +1,7 @@
 // Lists the names of the event types and outcomes in the contract.
 
-import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 
 export const eventTypeNames: readonly string[] = namesOf(EventType);
 export const outcomeNames: readonly string[] = namesOf(Outcome);

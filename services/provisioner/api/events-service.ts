@@ -1,20 +1,20 @@
 // Implements slipway.provisioner.v1.ProvisioningEventService.
 
 import { status } from '@grpc/grpc-js';
-import { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import { TimeSlicer } from '../../../shared/async/time-slicer.ts';
 import {
   type ListEventsRequest,
   ProvisioningEventServiceService,
   type WatchEventsRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { serverStream, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Runtime } from '../model/runtime.js';
-import { StoreError } from '../state/store/log-store.js';
-import { type ListedLog, listEvents } from './list-events.js';
-import { served } from './rpcs.js';
-import { EventWatches } from './watch-events.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { serverStream, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { type ListedLog, listEvents } from './list-events.ts';
+import { served } from './rpcs.ts';
+import { EventWatches } from './watch-events.ts';
 
 export interface EventsServiceOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly events: ListedLog;

@@ -10,23 +10,23 @@ import {
   type RestartNodeRequest,
   type ShutdownNodeRequest,
   type UpdateNodeRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { OperatorControl } from '../operator/operator-control.js';
-import { describeCaller } from './control-status.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { Authenticator } from '../../../shared/grpc/server/access.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { OperatorControl } from '../operator/operator-control.ts';
+import { describeCaller } from './control-status.ts';
 import {
   cancelUpdate,
   getHookOutput,
   stopNode,
   type UpdateNodeOptions,
   updateNode,
-} from './node-commands.js';
-import { getFleetHealth, getFleetTotals, listNodeRecords, type RecordSources } from './node-records.js';
-import { served } from './rpcs.js';
+} from './node-commands.ts';
+import { getFleetHealth, getFleetTotals, listNodeRecords, type RecordSources } from './node-records.ts';
+import { served } from './rpcs.ts';
 
 export interface FleetServiceOptions extends UpdateNodeOptions, RecordSources {
   /** Undefined without TLS. */

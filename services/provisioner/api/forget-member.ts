@@ -2,14 +2,14 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { ForgetMemberResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Membership } from '../cluster/membership.js';
-import { StoreError } from '../state/store/log-store.js';
-import { parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
+import type { ForgetMemberResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Membership } from '../cluster/membership.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
 
 interface ForgetMemberOptions {
   readonly membership?: Pick<Membership, 'forget'>;

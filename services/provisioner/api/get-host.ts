@@ -2,27 +2,27 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
+import { type Clock, systemClock } from '../../../shared/async/clock.ts';
+import type { Binding as WireBinding } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import type {
   GetHostRequest,
   GetHostResponse,
   NodeProblem,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { toTimestamp } from '../../../shared/grpc/time.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { retiredMessage } from '../model/binding.js';
-import { wentToHelper } from '../monitoring/diagnosis/circumstances.js';
-import type { NodeDiagnosis } from '../monitoring/diagnosis/diagnose.js';
-import { problemOf } from '../monitoring/diagnosis/problems.js';
-import type { SiteWatch } from '../monitoring/diagnosis/site-watch.js';
-import type { Overview } from '../monitoring/status/overview.js';
-import type { ProvisionerStatus } from '../monitoring/status/status.js';
-import type { HistoryLoader } from '../state/records/history.js';
-import { identityArgument, parseRequest } from './arguments.js';
-import { toHost, toRun, toWait } from './convert-host.js';
-import { toWireRecord } from './node-records.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { toTimestamp } from '../../../shared/grpc/time.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { retiredMessage } from '../model/binding.ts';
+import { wentToHelper } from '../monitoring/diagnosis/circumstances.ts';
+import type { NodeDiagnosis } from '../monitoring/diagnosis/diagnose.ts';
+import { problemOf } from '../monitoring/diagnosis/problems.ts';
+import type { SiteWatch } from '../monitoring/diagnosis/site-watch.ts';
+import type { Overview } from '../monitoring/status/overview.ts';
+import type { ProvisionerStatus } from '../monitoring/status/status.ts';
+import type { HistoryLoader } from '../state/records/history.ts';
+import { identityArgument, parseRequest } from './arguments.ts';
+import { toHost, toRun, toWait } from './convert-host.ts';
+import { toWireRecord } from './node-records.ts';
 
 const requestSchema = z.object({ identity: identityArgument });
 

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.ts';
 import {
   BindingState,
   type IdentityServiceServer,
@@ -11,35 +11,35 @@ import {
   type ListPendingMachinesResponse,
   type NodeRemains,
   type Binding as WireBinding,
-} from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { encodePageToken } from '../../../shared/grpc/pages.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { matchesGlob } from '../../../shared/model/name-pattern.js';
-import { toWireRefusal } from '../../../shared/refusals/refusal-service.js';
-import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.js';
-import type { ProfileSource } from '../content/profiles/profile-source.js';
-import { listBindings } from '../identity/bindings/bindings.js';
-import type { BindingCommands } from '../identity/bindings/commands.js';
-import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.js';
-import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.js';
-import { findRemains, type Remains, type RemainsSources } from '../identity/bindings/remains.js';
-import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.js';
-import type { Runtime } from '../model/runtime.js';
-import { storableText } from '../state/records/storable-text.js';
-import type { KeyedStore } from '../state/store/keyed-store.js';
+} from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { encodePageToken } from '../../../shared/grpc/pages.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { matchesGlob } from '../../../shared/model/name-pattern.ts';
+import { toWireRefusal } from '../../../shared/refusals/refusal-service.ts';
+import { fingerprintFormat, parseFingerprint } from '../../../shared/trust/node-key.ts';
+import type { ProfileSource } from '../content/profiles/profile-source.ts';
+import { listBindings } from '../identity/bindings/bindings.ts';
+import type { BindingCommands } from '../identity/bindings/commands.ts';
+import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.ts';
+import { type KeyRefusals, maxPendingMachines } from '../identity/bindings/key-refusals.ts';
+import { findRemains, type Remains, type RemainsSources } from '../identity/bindings/remains.ts';
+import { type Binding, type NamePolicy, needsJwt, rebindableForMs } from '../model/binding.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import type { KeyedStore } from '../state/store/keyed-store.ts';
 import {
   identityArgument,
   identityPageToken,
   identityPrefixArgument,
   pageSizeArgument,
   parseRequest,
-} from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
-import { served } from './rpcs.js';
+} from './arguments.ts';
+import { callerOf, withRpcErrors } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 export interface IdentityServiceOptions
   extends Pick<NamePolicy, 'joinRules'>,

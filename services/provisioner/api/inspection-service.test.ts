@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { mergeProblems } from './inspection-service.js';
+import { mergeProblems } from './inspection-service.ts';
 
 test("adds up the members' problems, and keeps the first names of all", () => {
   const group = (reason: string, count: number, ...identities: string[]) => ({ reason, count, identities });

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { messageOf } from '../../../shared/errors.js';
+import { messageOf } from '../../../shared/errors.ts';
 import {
   DeliveredCredential,
   type GetDeliveryRequest,
@@ -12,24 +12,24 @@ import {
   type ListNodeProblemsResponse,
   type ListProfileInputsRequest,
   type Delivery as WireDelivery,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { tlsRequestsOf } from '../model/certificate-request.js';
-import type { Delivery } from '../model/delivery.js';
-import { matchRecord } from '../model/delivery-match.js';
-import { installedRun } from '../model/node-record.js';
-import type { HealthCache } from '../monitoring/selection/health-cache.js';
-import type { NodeRecords } from '../state/records/node-records.js';
-import { includesServerToken, pathsOf } from '../updates/deliveries/digests.js';
-import { unpackInput } from '../updates/deliveries/stored-input.js';
-import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
-import { listProfileInputs, type ProfileInputSources } from './profile-inputs.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { tlsRequestsOf } from '../model/certificate-request.ts';
+import type { Delivery } from '../model/delivery.ts';
+import { matchRecord } from '../model/delivery-match.ts';
+import { installedRun } from '../model/node-record.ts';
+import type { HealthCache } from '../monitoring/selection/health-cache.ts';
+import type { NodeRecords } from '../state/records/node-records.ts';
+import { includesServerToken, pathsOf } from '../updates/deliveries/digests.ts';
+import { unpackInput } from '../updates/deliveries/stored-input.ts';
+import { identityArgument, pageSizeArgument, parseRequest } from './arguments.ts';
+import { listProfileInputs, type ProfileInputSources } from './profile-inputs.ts';
+import { served } from './rpcs.ts';
 
 export interface InspectionServiceOptions extends ProfileInputSources {
   readonly records: Pick<NodeRecords, 'list'>;

@@ -3,17 +3,17 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
-import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
-import type { EventLogReader, Order } from '../model/log-reader.js';
-import { type EventStore, flushBeforeRead } from '../state/events/log/event-store.js';
-import { type Cursor, firstCursor, list } from '../state/events/watch/listing.js';
-import { StoreError } from '../state/store/log-store.js';
-import { pageSizeArgument, parseRequest } from './arguments.js';
-import { encodePage } from './encode-events.js';
-import { filterSchema } from './event-arguments.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { TimeSlicer } from '../../../shared/async/time-slicer.ts';
+import type { ListEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
+import type { EventLogReader, Order } from '../model/log-reader.ts';
+import { type EventStore, flushBeforeRead } from '../state/events/log/event-store.ts';
+import { type Cursor, firstCursor, list } from '../state/events/watch/listing.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { pageSizeArgument, parseRequest } from './arguments.ts';
+import { encodePage } from './encode-events.ts';
+import { filterSchema } from './event-arguments.ts';
 
 export type ListedLog = EventLogReader & Pick<EventStore, 'flush'>;
 

@@ -2,17 +2,17 @@
 // returned, so it stays valid when hosts are added or released.
 
 import * as z from 'zod';
-import { HostState as WireState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { HostState as WireState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import {
   type ListHostsRequest,
   type ListHostsResponse,
   Host as WireHost,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
-import type { HostState } from '../cycle/queue/admission.js';
-import type { HostQueries } from '../monitoring/status/host-queries.js';
-import { choices, identityPrefixArgument, pageSizeArgument, parseRequest } from './arguments.js';
-import { toHost } from './convert-host.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.ts';
+import type { HostState } from '../cycle/queue/admission.ts';
+import type { HostQueries } from '../monitoring/status/host-queries.ts';
+import { choices, identityPrefixArgument, pageSizeArgument, parseRequest } from './arguments.ts';
+import { toHost } from './convert-host.ts';
 
 const requestSchema = z.object({
   pageSize: pageSizeArgument,

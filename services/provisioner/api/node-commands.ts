@@ -1,7 +1,7 @@
 // Handlers for the operator's commands for one node: provision, reprovision, restart, shutdown, release and hook output.
 
 import * as z from 'zod';
-import { type Clock, raceAbort } from '../../../shared/async/clock.js';
+import { type Clock, raceAbort } from '../../../shared/async/clock.ts';
 import type {
   CancelUpdateRequest,
   CancelUpdateResponse,
@@ -10,25 +10,25 @@ import type {
   RestartNodeRequest,
   UpdateNodeRequest,
   UpdateNodeResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState, Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import type {
   ProvisionHostRequest,
   ProvisionHostResponse,
   ReleaseHostRequest,
   ReleaseHostResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import type { ProfileSource } from '../content/profiles/profile-source.js';
-import type { StopAction } from '../model/event.js';
-import { maxDeferralMs } from '../model/outcome.js';
-import type { OperatorControl } from '../operator/operator-control.js';
-import type { StopResult } from '../operator/stop-node.js';
-import { defaultUpdateWaitMs, type Updater } from '../updates/updater.js';
-import { fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
-import { callerOf, noRevisionError, withRpcErrors } from './control-status.js';
-import { toHost } from './convert-host.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import type { ProfileSource } from '../content/profiles/profile-source.ts';
+import type { StopAction } from '../model/event.ts';
+import { maxDeferralMs } from '../model/outcome.ts';
+import type { OperatorControl } from '../operator/operator-control.ts';
+import type { StopResult } from '../operator/stop-node.ts';
+import { defaultUpdateWaitMs, type Updater } from '../updates/updater.ts';
+import { fingerprintArgument, identityArgument, parseRequest } from './arguments.ts';
+import { callerOf, noRevisionError, withRpcErrors } from './control-status.ts';
+import { toHost } from './convert-host.ts';
 
 const identitySchema = z.object({ identity: identityArgument });
 const addressSchema = identitySchema.extend({ address: z.string() });

@@ -2,18 +2,18 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { suggestion } from '../../../shared/config/nearest.js';
-import { messageOf } from '../../../shared/errors.js';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { quote } from '../../../shared/text.js';
-import { healths } from '../model/finding.js';
-import { nodeStates } from '../model/node-record.js';
-import type { NodeSelection } from '../model/node-selection.js';
-import { findingCodes } from '../monitoring/diagnosis/rules.js';
-import { SelectionError } from '../monitoring/selection/selector.js';
-import { choices, identityArgument, identityPrefixArgument } from './arguments.js';
+import { suggestion } from '../../../shared/config/nearest.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { quote } from '../../../shared/text.ts';
+import { healths } from '../model/finding.ts';
+import { nodeStates } from '../model/node-record.ts';
+import type { NodeSelection } from '../model/node-selection.ts';
+import { findingCodes } from '../monitoring/diagnosis/rules.ts';
+import { SelectionError } from '../monitoring/selection/selector.ts';
+import { choices, identityArgument, identityPrefixArgument } from './arguments.ts';
 
 /** The labels in a filter for node records. @limit runs `INVALID_ARGUMENT`. */
 const maxLabels = 16;

@@ -1,12 +1,12 @@
 // Parses the order of ListNodeRecords, and encodes and decodes the page tokens of a sorted list.
 
 import * as z from 'zod';
-import { type ListNodeRecordsRequest, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { invalidField } from '../../../shared/grpc/errors.js';
-import { decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
-import { cursorOf, type RecordOrder, type SortCursor, type SortKey, sortKeys } from '../model/node-order.js';
-import type { NodeRecord } from '../model/node-record.js';
-import { identityArgument } from './arguments.js';
+import { type ListNodeRecordsRequest, NodeOrder } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { invalidField } from '../../../shared/grpc/errors.ts';
+import { decodePageToken, encodePageToken } from '../../../shared/grpc/pages.ts';
+import { cursorOf, type RecordOrder, type SortCursor, type SortKey, sortKeys } from '../model/node-order.ts';
+import type { NodeRecord } from '../model/node-record.ts';
+import { identityArgument } from './arguments.ts';
 
 const keys: Readonly<Record<number, SortKey>> = {
   [NodeOrder.UNSPECIFIED]: 'identity',

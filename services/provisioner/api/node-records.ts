@@ -1,8 +1,8 @@
 // ListNodeRecords, GetFleetTotals and GetFleetHealth handlers.
 
 import * as z from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
-import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import {
   type GetFleetHealthRequest,
   type GetFleetHealthResponse,
@@ -13,33 +13,33 @@ import {
   NodeState,
   type UpdateStatus,
   NodeRecord as WireRecord,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { invalidField } from '../../../shared/grpc/errors.js';
-import { countFitting } from '../../../shared/grpc/pages.js';
-import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.js';
-import { renderAdvice } from '../../../shared/model/advice.js';
-import { findCause } from '../../../shared/model/causes.js';
-import type { Diagnosis } from '../model/finding.js';
-import { runningClone } from '../model/node-condition.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { Outcome, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { invalidField } from '../../../shared/grpc/errors.ts';
+import { countFitting } from '../../../shared/grpc/pages.ts';
+import { optionalTimestamp, toTimestamp } from '../../../shared/grpc/time.ts';
+import { renderAdvice } from '../../../shared/model/advice.ts';
+import { findCause } from '../../../shared/model/causes.ts';
+import type { Diagnosis } from '../model/finding.ts';
+import { runningClone } from '../model/node-condition.ts';
 import {
   lastFinishedRun,
   latestAddressOf,
   type NodeRecord,
   nodeStates,
   type RecordedUpdate,
-} from '../model/node-record.js';
-import { ownerFiltersOf } from '../model/node-selection.js';
-import { partitionOf } from '../model/partition.js';
-import { circumstancesOf } from '../monitoring/diagnosis/circumstances.js';
-import type { SiteWatch } from '../monitoring/diagnosis/site-watch.js';
-import type { Completeness, NodeSelector } from '../monitoring/selection/selector.js';
-import { pageSizeArgument, parseRequest } from './arguments.js';
-import { toFleetHealth, toWireFinding } from './convert-findings.js';
-import { toInstallationStatus, toWireClone } from './convert-installation.js';
-import { toWireCertificate } from './convert-summary.js';
-import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
-import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.js';
+} from '../model/node-record.ts';
+import { ownerFiltersOf } from '../model/node-selection.ts';
+import { partitionOf } from '../model/partition.ts';
+import { circumstancesOf } from '../monitoring/diagnosis/circumstances.ts';
+import type { SiteWatch } from '../monitoring/diagnosis/site-watch.ts';
+import type { Completeness, NodeSelector } from '../monitoring/selection/selector.ts';
+import { pageSizeArgument, parseRequest } from './arguments.ts';
+import { toFleetHealth, toWireFinding } from './convert-findings.ts';
+import { toInstallationStatus, toWireClone } from './convert-installation.ts';
+import { toWireCertificate } from './convert-summary.ts';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.ts';
+import { isDefaultOrder, pageTokenAfter, parseOrder, parsePageToken } from './node-order-argument.ts';
 
 export interface RecordSources {
   readonly nodes: Pick<

@@ -8,23 +8,23 @@ import {
   type OperatorServiceServer,
   OperatorServiceService,
   type RecordOperatorsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/operators.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { Tls } from '../../../shared/grpc/server/load-tls.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { optionalTimestamp } from '../../../shared/grpc/time.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../shared/trust/ca-pin.js';
-import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import type { TokenRevocations } from '../../../shared/trust/token-revocations.js';
-import type { OperatorDirectory } from '../operator/certificates/operator-directory.js';
-import type { Revocations } from '../operator/revocations.js';
-import { storableText } from '../state/records/storable-text.js';
-import { choices, parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { Tls } from '../../../shared/grpc/server/load-tls.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { optionalTimestamp } from '../../../shared/grpc/time.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../shared/trust/ca-pin.ts';
+import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
+import type { TokenRevocations } from '../../../shared/trust/token-revocations.ts';
+import type { OperatorDirectory } from '../operator/certificates/operator-directory.ts';
+import type { Revocations } from '../operator/revocations.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import { choices, parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 /** The keys in one RevokeOperator call. @limit credentials `INVALID_ARGUMENT`. */
 const maxKeysPerCall = 500;

@@ -7,19 +7,19 @@ import {
   type PlanNodesResponse,
   type PlanServiceServer,
   PlanServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { PeerSettings } from '../cluster/peer-settings.js';
-import { maxReloadWaitMs } from '../content/profiles/profile-source.js';
-import type { Planner } from '../updates/plan/planner.js';
-import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
-import { noRevisionError } from './control-status.js';
-import { planTimeoutMs, toWirePlan } from './convert-plan.js';
-import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { PeerSettings } from '../cluster/peer-settings.ts';
+import { maxReloadWaitMs } from '../content/profiles/profile-source.ts';
+import type { Planner } from '../updates/plan/planner.ts';
+import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.ts';
+import { noRevisionError } from './control-status.ts';
+import { planTimeoutMs, toWirePlan } from './convert-plan.ts';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.ts';
+import { served } from './rpcs.ts';
 
 const schema = z.object({
   filter: nodeFilterArgument,

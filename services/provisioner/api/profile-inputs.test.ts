@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { ListProfileInputsRequest } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { nodeRecord } from '../../../test/support/node-records.js';
-import type { Delivery } from '../model/delivery.js';
-import type { HelperInput } from '../model/helper.js';
-import { packInput } from '../updates/deliveries/stored-input.js';
-import { listProfileInputs, type ProfileInputSources } from './profile-inputs.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { ListProfileInputsRequest } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { nodeRecord } from '../../../test/support/node-records.ts';
+import type { Delivery } from '../model/delivery.ts';
+import type { HelperInput } from '../model/helper.ts';
+import { packInput } from '../updates/deliveries/stored-input.ts';
+import { listProfileInputs, type ProfileInputSources } from './profile-inputs.ts';
 
 const runId = '01900000-0000-7000-8000-000000000000' as Delivery['runId'];
 

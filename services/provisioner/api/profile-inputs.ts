@@ -2,25 +2,25 @@
 
 import { setImmediate } from 'node:timers/promises';
 import * as z from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
-import { isMap } from '../../../shared/config/freeze.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
 import {
   type ListProfileInputsRequest,
   type ListProfileInputsResponse,
   NodeProfileInput,
-} from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { encodePageToken } from '../../../shared/grpc/pages.js';
-import { readJson } from '../content/profiles/profile-set.js';
-import { readBinding } from '../identity/bindings/bindings.js';
-import type { Deliveries } from '../model/delivery.js';
-import { matchRecord } from '../model/delivery-match.js';
-import type { NodeRecord } from '../model/node-record.js';
-import { ownerFiltersOf } from '../model/node-selection.js';
-import type { Completeness, NodeSelector } from '../monitoring/selection/selector.js';
-import type { KeyedStore } from '../state/store/keyed-store.js';
-import { unpackInput } from '../updates/deliveries/stored-input.js';
-import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
-import { nodeFilterArgument, selectionFailure } from './node-filter-argument.js';
+} from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { encodePageToken } from '../../../shared/grpc/pages.ts';
+import { readJson } from '../content/profiles/profile-set.ts';
+import { readBinding } from '../identity/bindings/bindings.ts';
+import type { Deliveries } from '../model/delivery.ts';
+import { matchRecord } from '../model/delivery-match.ts';
+import type { NodeRecord } from '../model/node-record.ts';
+import { ownerFiltersOf } from '../model/node-selection.ts';
+import type { Completeness, NodeSelector } from '../monitoring/selection/selector.ts';
+import type { KeyedStore } from '../state/store/keyed-store.ts';
+import { unpackInput } from '../updates/deliveries/stored-input.ts';
+import { identityPageToken, pageSizeArgument, parseRequest } from './arguments.ts';
+import { nodeFilterArgument, selectionFailure } from './node-filter-argument.ts';
 
 export interface ProfileInputSources {
   readonly nodes: Pick<NodeSelector, 'list'>;

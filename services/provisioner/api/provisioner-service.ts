@@ -2,8 +2,8 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import { TimeSlicer } from '../../../shared/async/time-slicer.js';
+import { type Clock, systemClock } from '../../../shared/async/clock.ts';
+import { TimeSlicer } from '../../../shared/async/time-slicer.ts';
 import {
   type GetHostRequest,
   type ListHostsRequest,
@@ -16,36 +16,36 @@ import {
   type ResumeResponse,
   type StoreRestores,
   type TestHelperRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Authenticator } from '../../../shared/grpc/server/access.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { RefusalReader } from '../../../shared/refusals/refusal-service.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Membership } from '../cluster/membership.js';
-import type { ProfileSource } from '../content/profiles/profile-source.js';
-import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../cycle/queue/pause.js';
-import type { NodeKeys } from '../identity/bindings/node-keys.js';
-import { type Lineage, restoresIn } from '../model/lineage.js';
-import type { SiteWatch } from '../monitoring/diagnosis/site-watch.js';
-import type { Overview } from '../monitoring/status/overview.js';
-import type { OperatorControl } from '../operator/operator-control.js';
-import type { HistoryLoader } from '../state/records/history.js';
-import { parseRequest } from './arguments.js';
-import { callerOf, describeCaller, noRevisionError } from './control-status.js';
-import { toPauseStatus } from './convert-pause.js';
-import { toStatus } from './convert-status.js';
-import { forgetMember } from './forget-member.js';
-import { getHost } from './get-host.js';
-import { toWireBinding } from './identity-service.js';
-import { listHosts } from './list-hosts.js';
-import { provisionHost, releaseHost, stopNode } from './node-commands.js';
-import { served } from './rpcs.js';
-import { testHelper } from './test-helper.js';
-import { hostWithRefusals, statusWithRefusals } from './with-refusals.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { Authenticator } from '../../../shared/grpc/server/access.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { RefusalReader } from '../../../shared/refusals/refusal-service.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Membership } from '../cluster/membership.ts';
+import type { ProfileSource } from '../content/profiles/profile-source.ts';
+import { type OperatorPause, PauseNotKeptError, PauseNotSharedError } from '../cycle/queue/pause.ts';
+import type { NodeKeys } from '../identity/bindings/node-keys.ts';
+import { type Lineage, restoresIn } from '../model/lineage.ts';
+import type { SiteWatch } from '../monitoring/diagnosis/site-watch.ts';
+import type { Overview } from '../monitoring/status/overview.ts';
+import type { OperatorControl } from '../operator/operator-control.ts';
+import type { HistoryLoader } from '../state/records/history.ts';
+import { parseRequest } from './arguments.ts';
+import { callerOf, describeCaller, noRevisionError } from './control-status.ts';
+import { toPauseStatus } from './convert-pause.ts';
+import { toStatus } from './convert-status.ts';
+import { forgetMember } from './forget-member.ts';
+import { getHost } from './get-host.ts';
+import { toWireBinding } from './identity-service.ts';
+import { listHosts } from './list-hosts.ts';
+import { provisionHost, releaseHost, stopNode } from './node-commands.ts';
+import { served } from './rpcs.ts';
+import { testHelper } from './test-helper.ts';
+import { hostWithRefusals, statusWithRefusals } from './with-refusals.ts';
 
 /** The characters of a pause or resume message. @limit runs `INVALID_ARGUMENT`. */
 const maxMessageLength = 1024;

@@ -1,6 +1,6 @@
 // Reads the events that node records and histories are built from, and converts them from wire to domain types.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 import {
   BindingChange,
   Event,
@@ -8,24 +8,24 @@ import {
   OperatorAction,
   QueueCause,
   ReleaseCause,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { fromWireServiceProblems } from '../../../shared/grpc/installation.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { isCredentialId } from '../../../shared/model/installation.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { activationCauseOf, runCauseOf } from '../model/compat/older-causes.js';
-import type { ProvisioningEvent } from '../model/event.js';
-import type { LogItem } from '../model/log-reader.js';
-import type { FailureReason } from '../model/outcome.js';
-import { type EventStore, flushBeforeRead } from '../state/events/log/event-store.js';
-import { isRecorded } from '../state/records/apply-event.js';
-import { type HistoryEvent, type HistoryLoader, historyOf } from '../state/records/history.js';
-import type { RecordedEventSource } from '../state/records/node-records.js';
-import { StoreError } from '../state/store/log-store.js';
-import { RecordError } from '../state/store/record.js';
-import { certificatesOfSummary } from './convert-summary.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { HostState, Outcome, Step, UpdateState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { fromWireServiceProblems } from '../../../shared/grpc/installation.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import { isCredentialId } from '../../../shared/model/installation.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { activationCauseOf, runCauseOf } from '../model/compat/older-causes.ts';
+import type { ProvisioningEvent } from '../model/event.ts';
+import type { LogItem } from '../model/log-reader.ts';
+import type { FailureReason } from '../model/outcome.ts';
+import { type EventStore, flushBeforeRead } from '../state/events/log/event-store.ts';
+import { isRecorded } from '../state/records/apply-event.ts';
+import { type HistoryEvent, type HistoryLoader, historyOf } from '../state/records/history.ts';
+import type { RecordedEventSource } from '../state/records/node-records.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { RecordError } from '../state/store/record.ts';
+import { certificatesOfSummary } from './convert-summary.ts';
 
 const batchSize = 1_000;
 /** A history has only this many of a node's newest events. A run has about fifteen, or more with retries. */

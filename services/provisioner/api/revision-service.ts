@@ -2,33 +2,33 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { ConfigError } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { messageOf } from '../../../shared/errors.ts';
 import {
   ChangeResult,
   RevisionFiles,
   type RevisionServiceServer,
   RevisionServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { shortRevision } from '../../../shared/model/profiles-revision.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { describeLoadError } from '../content/profiles/file-origin.js';
-import { SelectionError } from '../monitoring/selection/selector.js';
-import { storableText } from '../state/records/storable-text.js';
-import type { Changes } from '../updates/changes/changes.js';
-import { DamagedRevisionError } from '../updates/revisions/archive.js';
-import type { Publisher } from '../updates/revisions/publisher.js';
-import { changeIdOf, type RevisionStore } from '../updates/revisions/revision-store.js';
-import type { SecretCommands } from '../updates/secrets/secret-commands.js';
-import { choices, identityPageToken, pageSizeArgument, parseRequest } from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
-import { planTimeoutMs, toWirePlan } from './convert-plan.js';
-import { selectionFailure } from './node-filter-argument.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { shortRevision } from '../../../shared/model/profiles-revision.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { describeLoadError } from '../content/profiles/file-origin.ts';
+import { SelectionError } from '../monitoring/selection/selector.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import type { Changes } from '../updates/changes/changes.ts';
+import { DamagedRevisionError } from '../updates/revisions/archive.ts';
+import type { Publisher } from '../updates/revisions/publisher.ts';
+import { changeIdOf, type RevisionStore } from '../updates/revisions/revision-store.ts';
+import type { SecretCommands } from '../updates/secrets/secret-commands.ts';
+import { choices, identityPageToken, pageSizeArgument, parseRequest } from './arguments.ts';
+import { callerOf, withRpcErrors } from './control-status.ts';
+import { planTimeoutMs, toWirePlan } from './convert-plan.ts';
+import { selectionFailure } from './node-filter-argument.ts';
+import { served } from './rpcs.ts';
 
 export interface Publishing {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;

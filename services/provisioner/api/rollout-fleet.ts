@@ -1,14 +1,14 @@
 // Lets rollouts call this provisioner's own API, so that each request is routed and logged like the operator's own.
 
-import { FleetServiceService as fleet } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { ProvisionerServiceService as provisioner } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { obstacleOf } from '../../../shared/grpc/obstacle.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { rolloutCaller } from '../model/rollout-caller.js';
-import type { RolloutFleet } from '../updates/rollouts/context.js';
-import { callOwnApi } from './cluster/local-method.js';
+import { FleetServiceService as fleet } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { ProvisionerServiceService as provisioner } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { obstacleOf } from '../../../shared/grpc/obstacle.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { rolloutCaller } from '../model/rollout-caller.ts';
+import type { RolloutFleet } from '../updates/rollouts/context.ts';
+import { callOwnApi } from './cluster/local-method.ts';
 
 /** UpdateNode accepts no longer wait. */
 const maxUpdateWaitMs = 86_400_000;

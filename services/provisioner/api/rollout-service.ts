@@ -2,9 +2,9 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { TtlCache } from '../../../shared/async/ttl-cache.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
+import { TtlCache } from '../../../shared/async/ttl-cache.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { Duration } from '../../../shared/gen/google/protobuf/duration.ts';
 import {
   RolloutOperation,
   RolloutResult,
@@ -12,18 +12,18 @@ import {
   RolloutServiceService,
   RolloutState,
   type Rollout as WireRollout,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { maxPageSize } from '../../../shared/grpc/pages.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import { maxBatchSize, nodesPerPart } from '../../../shared/model/rollout-limits.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { ProfileSource } from '../content/profiles/profile-source.js';
-import { asEstimate } from '../model/fingerprint.js';
-import { type AttentionSources, RolloutAttention } from '../updates/rollouts/attention.js';
-import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { maxPageSize } from '../../../shared/grpc/pages.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { fromDuration, optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import { maxBatchSize, nodesPerPart } from '../../../shared/model/rollout-limits.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { ProfileSource } from '../content/profiles/profile-source.ts';
+import { asEstimate } from '../model/fingerprint.ts';
+import { type AttentionSources, RolloutAttention } from '../updates/rollouts/attention.ts';
+import type { RolloutContext, RolloutSite } from '../updates/rollouts/context.ts';
 import {
   absentPositions,
   catchUpDeadline,
@@ -32,15 +32,15 @@ import {
   type Rollout,
   untouchedCount,
   untouchedPositions,
-} from '../updates/rollouts/rollout.js';
-import { entriesPerPage } from '../updates/rollouts/rollout-store.js';
-import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.js';
-import { describeWait } from '../updates/rollouts/waits.js';
-import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.js';
-import { isUpdateById } from './compat/older-update-by-id.js';
-import { callerOf, withRpcErrors } from './control-status.js';
-import { rolloutFleet } from './rollout-fleet.js';
-import { served } from './rpcs.js';
+} from '../updates/rollouts/rollout.ts';
+import { entriesPerPage } from '../updates/rollouts/rollout-store.ts';
+import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.ts';
+import { describeWait } from '../updates/rollouts/waits.ts';
+import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.ts';
+import { isUpdateById } from './compat/older-update-by-id.ts';
+import { callerOf, withRpcErrors } from './control-status.ts';
+import { rolloutFleet } from './rollout-fleet.ts';
+import { served } from './rpcs.ts';
 
 export interface RolloutServiceOptions extends Pick<RolloutContext, 'membership'> {
   readonly site: RolloutSite;

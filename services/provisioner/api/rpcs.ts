@@ -1,29 +1,29 @@
 // Declares each RPC of the provisioner: who may call it, its limits, and which member of a cluster executes it.
 
 import type { ServiceDefinition } from '@grpc/grpc-js';
-import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/refusals.js';
-import { AuthorityServiceService } from '../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.js';
-import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { InspectionServiceService } from '../../../shared/gen/slipway/provisioner/v1/inspection.js';
-import { OperatorServiceService } from '../../../shared/gen/slipway/provisioner/v1/operators.js';
-import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { SecretServiceService } from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import type { Access } from '../../../shared/grpc/server/access.js';
-import type { MethodLimits } from '../../../shared/grpc/server/call-limits.js';
-import type { Permission } from '../../../shared/grpc/server/permission.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.js';
-import { refusalReaders } from '../../../shared/refusals/refusal-service.js';
+import { RefusalServiceService } from '../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { AuthorityServiceService } from '../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.ts';
+import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { PeerServiceService } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { ProvisioningEventServiceService } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { FleetServiceService } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { IdentityServiceService } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { InspectionServiceService } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
+import { OperatorServiceService } from '../../../shared/gen/slipway/provisioner/v1/operators.ts';
+import { PlanServiceService } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { ProvisionerServiceService } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { RolloutServiceService } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { SecretServiceService } from '../../../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { WebhookServiceService } from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import type { Access } from '../../../shared/grpc/server/access.ts';
+import type { MethodLimits } from '../../../shared/grpc/server/call-limits.ts';
+import type { Permission } from '../../../shared/grpc/server/permission.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.ts';
+import { refusalReaders } from '../../../shared/refusals/refusal-service.ts';
 
 export type Route<Request, Response = unknown> =
   /** The member that received the call answers it, from the shared stores. */

@@ -3,15 +3,15 @@ import { expect, test, vi } from 'vitest';
 import {
   type ListSecretsResponse,
   SecretServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { maxStoredSecretBytes } from '../../../shared/model/secret-name.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { SecretStore } from '../content/profiles/secrets/secret-store.js';
-import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
-import { StoreError } from '../state/store/log-store.js';
-import { callLocally, type LocalMethod } from './cluster/local-method.js';
-import { secretService } from './secret-service.js';
+} from '../../../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { maxStoredSecretBytes } from '../../../shared/model/secret-name.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { SecretStore } from '../content/profiles/secrets/secret-store.ts';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { callLocally, type LocalMethod } from './cluster/local-method.ts';
+import { secretService } from './secret-service.ts';
 
 function call(commands: object | undefined, name: keyof typeof SecretServiceService, request: object) {
   const { implementation } = secretService(commands as never, silentLogger());

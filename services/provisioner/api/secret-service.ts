@@ -7,29 +7,29 @@ import {
   type SecretServiceServer,
   SecretServiceService,
   SecretSummary,
-} from '../../../shared/gen/slipway/provisioner/v1/secrets.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
-import { unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { optionalTimestamp } from '../../../shared/grpc/time.js';
+} from '../../../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.ts';
+import { unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { optionalTimestamp } from '../../../shared/grpc/time.ts';
 import {
   maxStoredSecretBytes,
   secretNamePattern,
   secretNameRule,
-} from '../../../shared/model/secret-name.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { decodeProfileText } from '../content/profiles/files.js';
-import { parseSecret } from '../content/profiles/secret-values.js';
-import { ProfileError } from '../model/profile.js';
-import { storableText } from '../state/records/storable-text.js';
-import { StoreError } from '../state/store/log-store.js';
-import type { SecretCommands } from '../updates/secrets/secret-commands.js';
-import { identityArgument, pageSizeArgument, parseRequest } from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
-import { publishingOff } from './revision-service.js';
-import { served } from './rpcs.js';
+} from '../../../shared/model/secret-name.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { decodeProfileText } from '../content/profiles/files.ts';
+import { parseSecret } from '../content/profiles/secret-values.ts';
+import { ProfileError } from '../model/profile.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import type { SecretCommands } from '../updates/secrets/secret-commands.ts';
+import { identityArgument, pageSizeArgument, parseRequest } from './arguments.ts';
+import { callerOf, withRpcErrors } from './control-status.ts';
+import { publishingOff } from './revision-service.ts';
+import { served } from './rpcs.ts';
 
 const nameArgument = z.string().regex(secretNamePattern, `expected ${secretNameRule}`);
 const targetSchema = z.object({ name: nameArgument, node: identityArgument.optional() });

@@ -1,22 +1,22 @@
 // TestHelper handler: runs the helper as a dry run and returns its reply and the predicted outcome.
 
 import * as z from 'zod';
-import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.js';
+import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import type {
   HelperFile,
   TestHelperRequest,
   TestHelperResponse,
   HelperReply as WireReply,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { invalidField } from '../../../shared/grpc/errors.js';
-import type { CallContext } from '../../../shared/grpc/server/handler.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.js';
-import type { HelperReply } from '../model/helper.js';
-import type { DryRun, DryRunInput } from '../operator/dry-run/dry-run.js';
-import type { OperatorControl } from '../operator/operator-control.js';
-import { identityArgument, parseRequest } from './arguments.js';
-import { callerOf, withRpcErrors } from './control-status.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { invalidField } from '../../../shared/grpc/errors.ts';
+import type { CallContext } from '../../../shared/grpc/server/handler.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import type { NodeDirectory, NodeFile } from '../../../shared/model/node-files.ts';
+import type { HelperReply } from '../model/helper.ts';
+import type { DryRun, DryRunInput } from '../operator/dry-run/dry-run.ts';
+import type { OperatorControl } from '../operator/operator-control.ts';
+import { identityArgument, parseRequest } from './arguments.ts';
+import { callerOf, withRpcErrors } from './control-status.ts';
 
 // Leaves room for the other fields within gRPC's message size limit.
 /** The input of a dry run. @limit runs `INVALID_ARGUMENT`. */

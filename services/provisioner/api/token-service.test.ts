@@ -4,24 +4,24 @@ import {
   IssueTokenRequest,
   ListTokensRequest,
   TokenServiceService as tokens,
-} from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { parseSigningKey } from '../../../shared/trust/signing-key.js';
-import { maxRevocations } from '../../../shared/trust/stored-revocations.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { SiteKeys } from '../../../test/support/site-keys.js';
-import { spendUse } from '../identity/bindings/token-uses.js';
-import { IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.js';
-import type { Applicant } from '../model/binding.js';
-import { Revocations } from '../operator/revocations.js';
-import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
-import { StoreError } from '../state/store/log-store.js';
-import { callLocally, type LocalMethod } from './cluster/local-method.js';
-import { tokenService } from './token-service.js';
+} from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { parseSigningKey } from '../../../shared/trust/signing-key.ts';
+import { maxRevocations } from '../../../shared/trust/stored-revocations.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { SiteKeys } from '../../../test/support/site-keys.ts';
+import { spendUse } from '../identity/bindings/token-uses.ts';
+import { IssuedTokens, maxIssuedTokens } from '../identity/tokens/issued-tokens.ts';
+import type { Applicant } from '../model/binding.ts';
+import { Revocations } from '../operator/revocations.ts';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { callLocally, type LocalMethod } from './cluster/local-method.ts';
+import { tokenService } from './token-service.ts';
 
 const dayMs = 86_400_000;
 const site = {

@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { Duration } from '../../../shared/gen/google/protobuf/duration.js';
+import type { Duration } from '../../../shared/gen/google/protobuf/duration.ts';
 import {
   type IssueTokenResponse,
   type ListTokensResponse,
@@ -10,33 +10,33 @@ import {
   type TokenServiceServer,
   TokenServiceService,
   TokenSummary,
-} from '../../../shared/gen/slipway/provisioner/v1/tokens.js';
-import { invalidField, RpcError } from '../../../shared/grpc/errors.js';
-import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.js';
-import type { ServedCall } from '../../../shared/grpc/server/context.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { fromDuration, optionalTimestamp, toDuration } from '../../../shared/grpc/time.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
-import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.js';
+} from '../../../shared/gen/slipway/provisioner/v1/tokens.ts';
+import { invalidField, RpcError } from '../../../shared/grpc/errors.ts';
+import { countFitting, decodePageToken, encodePageToken } from '../../../shared/grpc/pages.ts';
+import type { ServedCall } from '../../../shared/grpc/server/context.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { fromDuration, optionalTimestamp, toDuration } from '../../../shared/grpc/time.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.ts';
+import { defaultValiditySeconds } from '../../../shared/trust/mint-provisioning-token.ts';
 import {
   ephemeralLimits,
   maxIdentityPatterns,
   maxTokenUses,
-} from '../../../shared/trust/provisioning-token.js';
-import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { PeerSettings } from '../cluster/peer-settings.js';
-import { CannotSignError } from '../content/tokens/limited-token-signer.js';
-import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.js';
-import type { JoinRuleSettings } from '../model/join.js';
-import type { Revocations } from '../operator/revocations.js';
-import { storableText } from '../state/records/storable-text.js';
-import { StoreError } from '../state/store/log-store.js';
-import { choices, pageSizeArgument, parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
-import { served } from './rpcs.js';
+} from '../../../shared/trust/provisioning-token.ts';
+import { maxRevocations, sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { PeerSettings } from '../cluster/peer-settings.ts';
+import { CannotSignError } from '../content/tokens/limited-token-signer.ts';
+import { type IssuedTokens, type ListedToken, TokensLimitError } from '../identity/tokens/issued-tokens.ts';
+import type { JoinRuleSettings } from '../model/join.ts';
+import type { Revocations } from '../operator/revocations.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { choices, pageSizeArgument, parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 export interface TokenServiceOptions {
   /** The addresses in node_discovery. */

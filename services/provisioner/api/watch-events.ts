@@ -2,25 +2,25 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { TimeSlicer } from '../../../shared/async/time-slicer.js';
-import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { EventLogReader } from '../model/log-reader.js';
-import { CommitNotifier } from '../state/events/watch/commit-notifier.js';
-import type { Batch } from '../state/events/watch/log-slice.js';
-import { SliceCache } from '../state/events/watch/slice-cache.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { TimeSlicer } from '../../../shared/async/time-slicer.ts';
+import type { WatchEventsRequest } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { EventLogReader } from '../model/log-reader.ts';
+import { CommitNotifier } from '../state/events/watch/commit-notifier.ts';
+import type { Batch } from '../state/events/watch/log-slice.ts';
+import { SliceCache } from '../state/events/watch/slice-cache.ts';
 import {
   NotReachedError,
   type Position,
   type ResolvedStart,
   resolveStart,
   type Start,
-} from '../state/events/watch/start.js';
-import { type WatchItem, watch } from '../state/events/watch/watch.js';
-import { parseRequest } from './arguments.js';
-import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.js';
-import { filterSchema, positionSchema } from './event-arguments.js';
+} from '../state/events/watch/start.ts';
+import { type WatchItem, watch } from '../state/events/watch/watch.ts';
+import { parseRequest } from './arguments.ts';
+import { encodeBatch, encodeBookmark, encodeGap } from './encode-events.ts';
+import { filterSchema, positionSchema } from './event-arguments.ts';
 
 const requestSchema = z.object({ after: positionSchema.optional(), filter: filterSchema });
 

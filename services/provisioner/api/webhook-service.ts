@@ -2,7 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import { suggestion } from '../../../shared/config/nearest.js';
+import { suggestion } from '../../../shared/config/nearest.ts';
 import {
   type SkipWebhookEventRequest,
   SkipWebhookEventResponse,
@@ -11,20 +11,20 @@ import {
   WebhookServiceService,
   WebhookState,
   type Webhook as WireWebhook,
-} from '../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { type CallContext, unary } from '../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { toDuration, toTimestamp } from '../../../shared/grpc/time.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventSink } from '../model/event.js';
-import { webhookNamePattern } from '../model/webhook.js';
-import type { SkipResult } from '../monitoring/webhooks/delivery.js';
-import type { OwnedWebhookStatus, Webhooks } from '../monitoring/webhooks/webhooks.js';
-import { StoreError } from '../state/store/log-store.js';
-import { parseRequest } from './arguments.js';
-import { callerOf } from './control-status.js';
-import { served } from './rpcs.js';
+} from '../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { type CallContext, unary } from '../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { EventSink } from '../model/event.ts';
+import { webhookNamePattern } from '../model/webhook.ts';
+import type { SkipResult } from '../monitoring/webhooks/delivery.ts';
+import type { OwnedWebhookStatus, Webhooks } from '../monitoring/webhooks/webhooks.ts';
+import { StoreError } from '../state/store/log-store.ts';
+import { parseRequest } from './arguments.ts';
+import { callerOf } from './control-status.ts';
+import { served } from './rpcs.ts';
 
 const nameSchema = z.object({ name: z.string().regex(webhookNamePattern, 'is not a valid webhook name') });
 

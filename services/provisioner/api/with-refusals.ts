@@ -4,12 +4,12 @@ import { status } from '@grpc/grpc-js';
 import type {
   GetHostResponse,
   GetStatusResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { refusalAdvice } from '../../../shared/refusals/advice.js';
-import type { Refusal } from '../../../shared/refusals/recent-refusals.js';
-import { type RefusalReader, toWireRefusals } from '../../../shared/refusals/refusal-service.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { refusalAdvice } from '../../../shared/refusals/advice.ts';
+import type { Refusal } from '../../../shared/refusals/recent-refusals.ts';
+import { type RefusalReader, toWireRefusals } from '../../../shared/refusals/refusal-service.ts';
 
 const maxRefusalsPerHost = 3;
 

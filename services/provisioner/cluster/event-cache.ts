@@ -1,8 +1,8 @@
 // Keeps the latest discovery events of every node by partition, so that a new owner can act on them at once.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { NodeEvent, NodeGoneEvent, ProvisionedEvent, Sighting } from '../model/node-event.ts';
 
 /** The oldest node is evicted first. A new owner then learns of it from its next sighting or report. */
 export const maxNodesPerPartition = 4_096;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { MembershipHarness } from '../../../test/support/harnesses/membership-harness.js';
-import { Breaker } from '../cycle/queue/breaker.js';
-import { Fitness, type FitnessSources, helperTrial } from './fitness.js';
-import { standbyAfterMs } from './membership.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { MembershipHarness } from '../../../test/support/harnesses/membership-harness.ts';
+import { Breaker } from '../cycle/queue/breaker.ts';
+import { Fitness, type FitnessSources, helperTrial } from './fitness.ts';
+import { standbyAfterMs } from './membership.ts';
 
 /** Starts two members. Each second, a member that owns partitions calls its helper if its breaker allows a run. */
 async function pair(ofA: Partial<FitnessSources> = {}) {

@@ -1,10 +1,10 @@
 // Decides whether this member can provision nodes, or should leave its partitions to the others.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { TlsFiles } from '../../../shared/tls/tls-files.js';
-import type { SigningFiles } from '../content/tokens/signing.js';
-import type { Breaker } from '../cycle/queue/breaker.js';
-import type { Sightings } from '../cycle/sightings/sightings.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { TlsFiles } from '../../../shared/tls/tls-files.ts';
+import type { SigningFiles } from '../content/tokens/signing.ts';
+import type { Breaker } from '../cycle/queue/breaker.ts';
+import type { Sightings } from '../cycle/sightings/sightings.ts';
 
 export interface FitnessSources {
   readonly sightings: Pick<Sightings, 'connected'>;

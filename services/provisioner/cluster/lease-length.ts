@@ -1,7 +1,7 @@
 // Lengthens this member's lease while its heartbeats are slow. A lease that keeps lapsing cancels every run before it
 // can finish, and the repeated runs add to the load.
 
-import type { Clock } from '../../../shared/async/clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
 
 /** The lease grows to at most this length, unless a longer one is configured. */
 const maxLeaseMs = 60_000;

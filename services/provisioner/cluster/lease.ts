@@ -1,6 +1,6 @@
 // Decides, by this process's own clocks, whether its lease is certainly still valid.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
 
 /**
  * The part of a lease that its holder uses. The rest lets runs that have just sent Configure send Restart before

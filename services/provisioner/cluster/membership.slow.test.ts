@@ -1,16 +1,16 @@
 import { randomUUID } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { StartError } from '../../../shared/process/start-error.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { type Link, leaseMs, MembershipHarness } from '../../../test/support/harnesses/membership-harness.js';
-import { allPartitions } from '../model/partition.js';
-import { LocalOwnershipStore } from '../state/store/local/ownership.js';
-import { leaseWindowMs } from './lease-length.js';
-import { Membership, type MemberWork, standbyAfterMs } from './membership.js';
-import { soleWork } from './partition-work.js';
-import { shareOf } from './placement.js';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { type Link, leaseMs, MembershipHarness } from '../../../test/support/harnesses/membership-harness.ts';
+import { allPartitions } from '../model/partition.ts';
+import { LocalOwnershipStore } from '../state/store/local/ownership.ts';
+import { leaseWindowMs } from './lease-length.ts';
+import { Membership, type MemberWork, standbyAfterMs } from './membership.ts';
+import { soleWork } from './partition-work.ts';
+import { shareOf } from './placement.ts';
 
 const working = (member: Membership) => (member.hasLease ? member.partitions : []);
 const share = (name: string, ...names: string[]) => [...shareOf(name, names)];

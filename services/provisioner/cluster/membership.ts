@@ -1,18 +1,18 @@
 // This provisioner's membership of its cluster: joins, sends heartbeats, takes its share of the partitions and leaves.
 
 import { randomBytes } from 'node:crypto';
-import { sleep } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import type { ClusterView, Member, MemberInfo, Ownership } from '../model/member.js';
-import { allPartitions, partitionOf } from '../model/partition.js';
-import type { Runtime } from '../model/runtime.js';
-import type { Heartbeat, OwnershipStore } from '../state/store/ownership-store.js';
-import { Lease } from './lease.js';
-import { LeaseLength } from './lease-length.js';
-import { type PartitionHandler, Partitions } from './partitions.js';
-import { candidatesOf, shareOf } from './placement.js';
+import { sleep } from '../../../shared/async/clock.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import type { ClusterView, Member, MemberInfo, Ownership } from '../model/member.ts';
+import { allPartitions, partitionOf } from '../model/partition.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { Heartbeat, OwnershipStore } from '../state/store/ownership-store.ts';
+import { Lease } from './lease.ts';
+import { LeaseLength } from './lease-length.ts';
+import { type PartitionHandler, Partitions } from './partitions.ts';
+import { candidatesOf, shareOf } from './placement.ts';
 
 export interface MembershipOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: OwnershipStore;

@@ -1,9 +1,9 @@
 // Defines the cluster's Prometheus metrics. A single instance reports itself as the only member.
 
-import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { partitionCount } from '../model/partition.js';
-import type { Membership } from './membership.js';
-import type { PeerSettings } from './peer-settings.js';
+import type { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { partitionCount } from '../model/partition.ts';
+import type { Membership } from './membership.ts';
+import type { PeerSettings } from './peer-settings.ts';
 
 const states = ['ACTIVE', 'STANDBY', 'LEAVING', 'DOWN'] as const;
 

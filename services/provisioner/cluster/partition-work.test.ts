@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
-import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.js';
-import type { Confirmations } from '../cycle/confirmations.js';
-import { partitionOf } from '../model/partition.js';
-import { EventCache, maxNodesPerPartition } from './event-cache.js';
-import { PartitionWork } from './partition-work.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.ts';
+import { gone, identity, node, provisionedEvent, sighted } from '../../../test/support/node-events.ts';
+import type { Confirmations } from '../cycle/confirmations.ts';
+import { partitionOf } from '../model/partition.ts';
+import { EventCache, maxNodesPerPartition } from './event-cache.ts';
+import { PartitionWork } from './partition-work.ts';
 
 const timeoutMs = 60_000;
 

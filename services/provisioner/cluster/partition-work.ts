@@ -1,18 +1,18 @@
 // Restricts the scheduler and the confirmations to the nodes that this member owns, and moves them with their partitions.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { repeat } from '../../../shared/async/repeat.js';
-import { TimeSlicer } from '../../../shared/async/time-slicer.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Confirmations } from '../cycle/confirmations.js';
-import type { Intake } from '../cycle/intake/intake.js';
-import type { Scheduler } from '../cycle/queue/scheduler.js';
-import type { StalenessPolicy } from '../cycle/queue/staleness.js';
-import type { NodeEvent } from '../model/node-event.js';
-import { allPartitions, partitionOf } from '../model/partition.js';
-import { EventCache } from './event-cache.js';
-import type { Membership, MemberWork } from './membership.js';
-import type { PartitionHandler } from './partitions.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { repeat } from '../../../shared/async/repeat.ts';
+import { TimeSlicer } from '../../../shared/async/time-slicer.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Confirmations } from '../cycle/confirmations.ts';
+import type { Intake } from '../cycle/intake/intake.ts';
+import type { Scheduler } from '../cycle/queue/scheduler.ts';
+import type { StalenessPolicy } from '../cycle/queue/staleness.ts';
+import type { NodeEvent } from '../model/node-event.ts';
+import { allPartitions, partitionOf } from '../model/partition.ts';
+import { EventCache } from './event-cache.ts';
+import type { Membership, MemberWork } from './membership.ts';
+import type { PartitionHandler } from './partitions.ts';
 
 export interface PartitionWorkOptions {
   readonly membership: Pick<Membership, 'hasLease' | 'isAssigned' | 'partitions'>;

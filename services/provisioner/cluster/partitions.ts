@@ -5,8 +5,8 @@
 // its lease is revoked, and is not claimed again until its runs have ended. For example, when a second member joins,
 // half of the first one's partitions drain and are released.
 
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { allPartitions } from '../model/partition.js';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { allPartitions } from '../model/partition.ts';
 
 /** The work that belongs to partitions. */
 export interface PartitionHandler {

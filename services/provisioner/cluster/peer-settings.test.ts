@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { PeerSettings, type SettingDigests } from './peer-settings.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { PeerSettings, type SettingDigests } from './peer-settings.ts';
 
 const ours = { publish: 'on', profiles: 'a-1', 'profiles/': 'a', 'profiles/db': '1' };
 const otherFiles = { ...ours, profiles: 'b-1', 'profiles/': 'b' };

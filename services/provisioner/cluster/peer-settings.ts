@@ -1,9 +1,9 @@
 // Compares the other members' settings with this member's, and logs the differences.
 
-import { sleep, waitAtMost } from '../../../shared/async/clock.js';
-import type { Member } from '../model/member.js';
-import type { Runtime } from '../model/runtime.js';
-import type { Membership } from './membership.js';
+import { sleep, waitAtMost } from '../../../shared/async/clock.ts';
+import type { Member } from '../model/member.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { Membership } from './membership.ts';
 
 /** A digest of each setting's value, by the setting's name. */
 export type SettingDigests = Readonly<Record<string, string>>;

@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { allPartitions } from '../model/partition.js';
-import { candidatesOf, shareOf } from './placement.js';
+import { allPartitions } from '../model/partition.ts';
+import { candidatesOf, shareOf } from './placement.ts';
 
 it('gives every partition to one member, in equal shares, and moves few others if a member leaves', async () => {
   const lists = fc.uniqueArray(fc.stringMatching(/^[a-z0-9.-]{1,8}$/), { minLength: 2, maxLength: 5 });

@@ -2,8 +2,8 @@
 // more than its own share, and no member gets more than an equal share, which would limit the cluster's throughput.
 
 import { createHash } from 'node:crypto';
-import type { Member } from '../model/member.js';
-import { allPartitions, partitionCount } from '../model/partition.js';
+import type { Member } from '../model/member.ts';
+import { allPartitions, partitionCount } from '../model/partition.ts';
 
 /** Returns the names of the members that should own partitions. */
 export function candidatesOf(members: readonly Pick<Member, 'name' | 'state'>[]): string[] {

@@ -1,9 +1,9 @@
 // Assigns each webhook to the owner of its name's partition or, if that member lacks it, to the first member that has it.
 
-import type { Member, Ownership } from '../model/member.js';
-import { partitionOf } from '../model/partition.js';
-import type { Membership } from './membership.js';
-import type { PeerSettings } from './peer-settings.js';
+import type { Member, Ownership } from '../model/member.ts';
+import { partitionOf } from '../model/partition.ts';
+import type { Membership } from './membership.ts';
+import type { PeerSettings } from './peer-settings.ts';
 
 /** Two members can briefly both own a webhook. The epoch of its cursor then stops one of them. */
 export class WebhookOwners implements Ownership {

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.js';
-import type { WithServiceProblems } from '../../../shared/model/installation.js';
-import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
-import { RecordingSink } from '../../../test/support/fakes/recording-sink.js';
-import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
-import type { NodeSource } from '../model/node-event.js';
-import { Confirmations, confirmTimeoutMs } from './confirmations.js';
+import { type Identity, newBootId, newRunId, parseIdentity } from '../../../shared/model/identity.ts';
+import type { WithServiceProblems } from '../../../shared/model/installation.ts';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.ts';
+import { RecordingSink } from '../../../test/support/fakes/recording-sink.ts';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.ts';
+import type { NodeSource } from '../model/node-event.ts';
+import { Confirmations, confirmTimeoutMs } from './confirmations.ts';
 
 const identity = parseIdentity('n1.example.net') as Identity;
 const other = parseIdentity('n2.example.net') as Identity;

@@ -6,15 +6,15 @@
 // NODE_CONFIRMED, and one that is silent or reports another digest gets CONFIRMATION_MISSED. A node that does not
 // report to discovery is polled instead.
 
-import type { Timer } from '../../../shared/async/clock.js';
-import type { Identity, RunId } from '../../../shared/model/identity.js';
-import type { WithServiceProblems } from '../../../shared/model/installation.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { SentConfiguration } from '../model/event.js';
-import type { IncompleteState } from '../model/incomplete-run.js';
-import type { SightedNode } from '../model/node-event.js';
-import { awaitsResult, type NodeRecord } from '../model/node-record.js';
-import type { Runtime } from '../model/runtime.js';
+import type { Timer } from '../../../shared/async/clock.ts';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
+import type { WithServiceProblems } from '../../../shared/model/installation.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { SentConfiguration } from '../model/event.ts';
+import type { IncompleteState } from '../model/incomplete-run.ts';
+import type { SightedNode } from '../model/node-event.ts';
+import { awaitsResult, type NodeRecord } from '../model/node-record.ts';
+import type { Runtime } from '../model/runtime.ts';
 
 /** The data needed to match or poll for a run's confirmation. */
 export interface PendingConfirmation {

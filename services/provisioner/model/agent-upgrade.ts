@@ -7,11 +7,11 @@ import {
   isAgentLink,
   maxFailedStarts,
   provingMs,
-} from '../../../shared/model/agent-upgrade.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { Installation } from '../../../shared/model/installation.js';
-import { isWithin } from './node-past.js';
-import { type AgentFallback, isOpen, type NodeRecord, type RecordedUpdate } from './node-record.js';
+} from '../../../shared/model/agent-upgrade.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { Installation } from '../../../shared/model/installation.ts';
+import { isWithin } from './node-past.ts';
+import { type AgentFallback, isOpen, type NodeRecord, type RecordedUpdate } from './node-record.ts';
 
 /** A node that is silent for this long no longer counts as downloading. */
 export const downloadSilenceMs = 3 * downloadReportMs;

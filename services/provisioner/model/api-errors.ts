@@ -1,7 +1,7 @@
 // Lists the reasons of the API's errors under their gRPC status. The reasons are stable, because programs match on them.
 // The meanings are Markdown for the manual, with links relative to docs/reference. Run "npm run docs" after a change.
 
-import type { StatusName } from '../../../shared/grpc/errors.js';
+import type { StatusName } from '../../../shared/grpc/errors.ts';
 
 export const apiErrors = {
   INVALID_ARGUMENT: {

@@ -1,6 +1,6 @@
 // Defines the causes that need an operator, and that no listed problem reports. Only events report them.
 
-import type { SiteProblem } from './problem.js';
+import type { SiteProblem } from './problem.ts';
 
 /** A fault of a component, which the provisioner may later list as a problem of the same kind and subject. */
 export interface UnlistedFault extends SiteProblem {

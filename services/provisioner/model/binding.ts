@@ -1,11 +1,11 @@
 // Defines the binding between a name and a node key, and decides whether a machine may use the name.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { TokenNames } from '../../../shared/trust/revoked-tokens.js';
-import type { JoinFailure, JoinPolicy, VerifiedJoin } from './join.js';
-import type { Outcome } from './outcome.js';
-import type { TpmFailure, TpmPolicy, VerifiedTpm } from './tpm.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { TokenNames } from '../../../shared/trust/revoked-tokens.ts';
+import type { JoinFailure, JoinPolicy, VerifiedJoin } from './join.ts';
+import type { Outcome } from './outcome.ts';
+import type { TpmFailure, TpmPolicy, VerifiedTpm } from './tpm.ts';
 
 export const nodeKeysModes = ['off', 'optional', 'required'] as const;
 

@@ -1,7 +1,7 @@
 // Defines the stored approvals of the node CA and the SSH host CA, and decides which of two copies is the later one.
 
 import * as z from 'zod';
-import { sshFingerprint } from '../../../shared/trust/ssh.js';
+import { sshFingerprint } from '../../../shared/trust/ssh.ts';
 
 export const approvedKinds = ['TLS_CERTIFICATE', 'SSH_HOST_CERTIFICATE'] as const;
 

@@ -1,15 +1,15 @@
 // Lays out issued certificates as the files that a node installs.
 
 import { posix } from 'node:path';
-import type { NodeFile } from '../../../shared/model/node-files.js';
-import { hostKeyNames } from '../../../shared/trust/ssh.js';
+import type { NodeFile } from '../../../shared/model/node-files.ts';
+import { hostKeyNames } from '../../../shared/trust/ssh.ts';
 import {
   type CertificatePaths,
   type CertificateRequest,
   type SshCertificateRequest,
   type TlsCertificateRequest,
   tlsRequestsOf,
-} from './certificate-request.js';
+} from './certificate-request.ts';
 
 export const defaultFileNames: CertificatePaths = { certificate: 'cert.pem', key: 'key.pem', ca: 'ca.pem' };
 

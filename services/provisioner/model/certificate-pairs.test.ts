@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { tlsPathsOf } from './certificate-files.js';
-import { type InstalledCertificate, pairCertificates } from './certificate-pairs.js';
-import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.js';
+import { tlsPathsOf } from './certificate-files.ts';
+import { type InstalledCertificate, pairCertificates } from './certificate-pairs.ts';
+import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.ts';
 
 const unnamed: TlsCertificateRequest = {
   directory: '/',

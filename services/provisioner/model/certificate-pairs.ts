@@ -1,9 +1,9 @@
 // Finds the granted TLS certificate for each one on a node. Their IDs can differ after a revert or a restore.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { CredentialId } from '../../../shared/model/installation.js';
-import { tlsPathsOf } from './certificate-files.js';
-import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.js';
+import type { CredentialId } from '../../../shared/model/installation.ts';
+import { tlsPathsOf } from './certificate-files.ts';
+import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.ts';
 
 /** A TLS certificate on a node. */
 export interface InstalledCertificate {

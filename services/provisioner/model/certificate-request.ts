@@ -1,8 +1,8 @@
 // Defines the certificates that a reply can request with `issue_certificate`.
 
-import { type Credential, type CredentialId, credentialId } from '../../../shared/model/installation.js';
-import type { NodeFile } from '../../../shared/model/node-files.js';
-import type { IssuedCertificate } from './issued-certificate.js';
+import { type Credential, type CredentialId, credentialId } from '../../../shared/model/installation.ts';
+import type { NodeFile } from '../../../shared/model/node-files.ts';
+import type { IssuedCertificate } from './issued-certificate.ts';
 
 /** A TLS certificate for a key that the node generates. */
 export interface TlsCertificateRequest {

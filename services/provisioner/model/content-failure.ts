@@ -1,11 +1,11 @@
 // Derives from a node's record which revision has worked on it, and which content has failed since.
 
-import { findCause } from '../../../shared/model/causes.js';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import { currentFallback } from './agent-upgrade.js';
-import { lastFailedUpdate } from './failed-update.js';
-import { installedRun, lastFinishedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
-import { rejectionCause } from './outcome.js';
+import { findCause } from '../../../shared/model/causes.ts';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.ts';
+import { currentFallback } from './agent-upgrade.ts';
+import { lastFailedUpdate } from './failed-update.ts';
+import { installedRun, lastFinishedRun, type NodeRecord, type RecordedUpdate } from './node-record.ts';
+import { rejectionCause } from './outcome.ts';
 
 export type ContentFailure = Pick<
   RecordedUpdate,

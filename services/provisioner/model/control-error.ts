@@ -1,11 +1,11 @@
 // The error for a rejected or failed operator request. The API maps its kind to a gRPC status.
 
-import type { AgentReason } from '../../../shared/grpc/reasons.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { ApiErrorReason } from './api-errors.js';
-import type { Binding } from './binding.js';
-import { retiredMessage } from './binding.js';
-import type { FailureReason } from './outcome.js';
+import type { AgentReason } from '../../../shared/grpc/reasons.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { ApiErrorReason } from './api-errors.ts';
+import type { Binding } from './binding.ts';
+import { retiredMessage } from './binding.ts';
+import type { FailureReason } from './outcome.ts';
 
 export type ControlErrorKind =
   /** The host is unknown and the request has no address. */

@@ -1,10 +1,10 @@
 // Finds a node's known credentials, and rates them by their faults and by how much of their lifetime has passed.
 
-import { type Credential, earliestExpiry } from '../../../shared/model/installation.js';
-import { isEstimate } from './compat/older-agents.js';
-import { type CredentialFault, faultOf } from './node-condition.js';
-import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.js';
-import { createdAt } from './run-id.js';
+import { type Credential, earliestExpiry } from '../../../shared/model/installation.ts';
+import { isEstimate } from './compat/older-agents.ts';
+import { type CredentialFault, faultOf } from './node-condition.ts';
+import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.ts';
+import { createdAt } from './run-id.ts';
 
 /** A renewal is due by two thirds of the lifetime, so it has had half of the remaining time by then. */
 const expiringShare = 5 / 6;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { RunId } from '../../../shared/model/identity.js';
-import type { Delivery } from './delivery.js';
-import { matchDeliveries } from './delivery-match.js';
+import type { RunId } from '../../../shared/model/identity.ts';
+import type { Delivery } from './delivery.ts';
+import { matchDeliveries } from './delivery-match.ts';
 
 /** "5" is an update with that ID, and "5/2" a renewal of configuration 2. */
 function delivery(text: string): Delivery {

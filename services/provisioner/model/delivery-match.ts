@@ -1,25 +1,25 @@
 // Matches what a node reports with its stored deliveries. Either of the two may have gone back in time.
 
-import type { RunId } from '../../../shared/model/identity.js';
-import type { CredentialId } from '../../../shared/model/installation.js';
+import type { RunId } from '../../../shared/model/identity.ts';
+import type { CredentialId } from '../../../shared/model/installation.ts';
 import {
   type Credential,
   credentialId,
   credentialKinds,
   type Installation,
-} from '../../../shared/model/installation.js';
-import { withAgentState } from './agent-upgrade.js';
+} from '../../../shared/model/installation.ts';
+import { withAgentState } from './agent-upgrade.ts';
 import {
   inferCredentials,
   isEstimate,
   lastKnownDelivery,
   mayBePrunedRenewal,
   type NodeCredentials,
-} from './compat/older-agents.js';
-import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.js';
-import { describeCredentials, type IssuedCertificate } from './issued-certificate.js';
-import { isRenewable } from './node-condition.js';
-import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.js';
+} from './compat/older-agents.ts';
+import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.ts';
+import { describeCredentials, type IssuedCertificate } from './issued-certificate.ts';
+import { isRenewable } from './node-condition.ts';
+import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.ts';
 
 /** What a node says that it has. */
 export interface NodeReport {

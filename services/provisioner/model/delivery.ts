@@ -1,18 +1,18 @@
 // Defines the stored description of a configuration that was sent. Plans, updates and renewals read it.
 
-import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
 import {
   type Credential,
   type CredentialId,
   type CredentialKind,
   credentialKinds,
   kindOf,
-} from '../../../shared/model/installation.js';
-import type { NamedSecret } from '../../../shared/model/node-files.js';
-import { tlsPathsOf } from './certificate-files.js';
-import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.js';
-import type { HelperInput, HelperReply, ServerClaims } from './helper.js';
-import type { IssuedCertificate } from './issued-certificate.js';
+} from '../../../shared/model/installation.ts';
+import type { NamedSecret } from '../../../shared/model/node-files.ts';
+import { tlsPathsOf } from './certificate-files.ts';
+import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.ts';
+import type { HelperInput, HelperReply, ServerClaims } from './helper.ts';
+import type { IssuedCertificate } from './issued-certificate.ts';
 
 /** The keyed store keeps it whole, so property names are a stored format. It contains no file content and no secret. */
 export interface Delivery {

@@ -1,21 +1,21 @@
 // Defines the provisioning events. Log lines, metrics and the event log are derived from them. Property names
 // become log field names, so they must not change.
 
-import type { ActivationCause } from '../../../shared/model/activation-failure.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { CredentialId, UnstoppedService } from '../../../shared/model/installation.js';
-import type { BindingChange } from './binding.js';
-import type { IncompleteState } from './incomplete-run.js';
-import type { IssuedCertificate } from './issued-certificate.js';
-import type { NodeSummary } from './node-summary.js';
+import type { ActivationCause } from '../../../shared/model/activation-failure.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import type { CredentialId, UnstoppedService } from '../../../shared/model/installation.ts';
+import type { BindingChange } from './binding.ts';
+import type { IncompleteState } from './incomplete-run.ts';
+import type { IssuedCertificate } from './issued-certificate.ts';
+import type { NodeSummary } from './node-summary.ts';
 import type {
   FailureReason,
   HelperFailureReason,
   OutcomeKind,
   RefusalReason,
   UpgradeFailureReason,
-} from './outcome.js';
-import type { SiteProblem } from './problem.js';
+} from './outcome.ts';
+import type { SiteProblem } from './problem.ts';
 
 /** The steps of a run. */
 export type StepName =

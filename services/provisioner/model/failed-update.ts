@@ -1,8 +1,8 @@
 // Finds in a node's record the update that has failed, and whether the node ever answered it.
 
-import { type ActivationFailure, activationReason } from '../../../shared/model/activation-failure.js';
-import { findCause, isWithdrawn } from '../../../shared/model/causes.js';
-import type { NodeRecord, RecordedUpdate } from './node-record.js';
+import { type ActivationFailure, activationReason } from '../../../shared/model/activation-failure.ts';
+import { findCause, isWithdrawn } from '../../../shared/model/causes.ts';
+import type { NodeRecord, RecordedUpdate } from './node-record.ts';
 
 /** Returns the last failed update, unless a later one has succeeded. An attempt that never reached the node is ignored. */
 export function lastFailedUpdate(record: NodeRecord): RecordedUpdate | undefined {

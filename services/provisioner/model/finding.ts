@@ -1,6 +1,6 @@
 // Defines the diagnosis of a node. findings.proto documents the properties.
 
-import type { Assessment } from './node-record.js';
+import type { Assessment } from './node-record.ts';
 
 export const healths = ['WELL', 'OUTDATED', 'FAILING', 'SILENT', 'WAITING', 'INACTIVE'] as const;
 

@@ -1,10 +1,10 @@
 // Defines the fingerprint that ties a node's update to its plan. Its text is a stored format.
 
 import { hash } from 'node:crypto';
-import type { CredentialKind } from '../../../shared/model/installation.js';
-import { type Delivery, kindOfPart } from './delivery.js';
-import type { HelperReply } from './helper.js';
-import { changedPaths, type PathChanges } from './update-changes.js';
+import type { CredentialKind } from '../../../shared/model/installation.ts';
+import { type Delivery, kindOfPart } from './delivery.ts';
+import type { HelperReply } from './helper.ts';
+import { changedPaths, type PathChanges } from './update-changes.ts';
 
 export interface Fingerprint {
   /** `estimate` is like `profile`, but the update also accepts content that new facts or labels have changed. */

@@ -1,17 +1,17 @@
 // Defines the helper's input, reply and interface.
 
-import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { NamedSecret, NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { ServerPermissions } from '../../../shared/trust/server-token.js';
-import type { CertificateRequest } from './certificate-request.js';
-import type { Inventory } from './inventory.js';
-import type { VerifiedJoin } from './join.js';
-import type { NodeCsr, NodeDescription, NodeKey } from './node-agent.js';
-import type { HelperFailureReason } from './outcome.js';
-import type { VerifiedTpm } from './tpm.js';
-import type { Span } from './trace.js';
+import type { Architecture, ManagedSettings } from '../../../shared/agent/state/managed-settings.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { NamedSecret, NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { ServerPermissions } from '../../../shared/trust/server-token.ts';
+import type { CertificateRequest } from './certificate-request.ts';
+import type { Inventory } from './inventory.ts';
+import type { VerifiedJoin } from './join.ts';
+import type { NodeCsr, NodeDescription, NodeKey } from './node-agent.ts';
+import type { HelperFailureReason } from './outcome.ts';
+import type { VerifiedTpm } from './tpm.ts';
+import type { Span } from './trace.ts';
 
 /** The node data passed to the helper. A field is absent if its feature is off. */
 export interface HelperInput extends NodeSupport {

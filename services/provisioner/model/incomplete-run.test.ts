@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { dropped, type Fault, refused, status } from '../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../test/support/harnesses/run-harness.js';
-import { incompleteStateOf } from './incomplete-run.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { dropped, type Fault, refused, status } from '../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../test/support/harnesses/run-harness.ts';
+import { incompleteStateOf } from './incomplete-run.ts';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };
 const unanswered: Fault = { kind: 'FAIL', failure: refused };

@@ -1,7 +1,7 @@
 // Detects and describes incomplete runs: runs that configured a node but ended without an acknowledged
 // restart.
 
-import type { Outcome } from './outcome.js';
+import type { Outcome } from './outcome.ts';
 
 /**
  * The state in which an incomplete run left its node. PERHAPS_CONFIGURED means that Configure's result is

@@ -1,7 +1,7 @@
 // Defines the node inventory that GetInventory returns.
 
-import type { FileRules } from '../../../shared/model/file-rules.js';
-import type { Installation } from '../../../shared/model/installation.js';
+import type { FileRules } from '../../../shared/model/file-rules.ts';
+import type { Installation } from '../../../shared/model/installation.ts';
 
 /** A cached inventory expires after this many discovery intervals. */
 export const inventoryTtlIntervals = 2;

@@ -1,7 +1,7 @@
 // Describes the certificates that a node was given, for inventories.
 
 import type { X509Certificate } from 'node:crypto';
-import { type Credential, type CredentialKind, credentialId } from '../../../shared/model/installation.js';
+import { type Credential, type CredentialKind, credentialId } from '../../../shared/model/installation.ts';
 
 /** Records and deliveries keep it whole, so property names are a stored format. host.proto documents them. */
 export interface IssuedCertificate {

@@ -1,8 +1,8 @@
 // Defines a join rule, and the result of checking a machine's JWT against the rules.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import { joinCommandTimeoutMs } from '../../../shared/trust/join.js';
-import type { ClaimConditions } from './claim-conditions.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { joinCommandTimeoutMs } from '../../../shared/trust/join.ts';
+import type { ClaimConditions } from './claim-conditions.ts';
 
 export interface JoinRuleSettings {
   readonly name: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { lineageOf, mustYield } from './lineage.js';
+import { lineageOf, mustYield } from './lineage.ts';
 
 const provisioner = (lineage: string, startedAt = 0) => ({
   provisioner: lineage,

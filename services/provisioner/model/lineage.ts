@@ -2,7 +2,7 @@
 // A failover also gives the event log a new ID, so that ID cannot serve this purpose.
 
 import * as z from 'zod';
-import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.js';
+import { type Heartbeat, heartbeatLimits } from '../../../shared/model/heartbeat.ts';
 
 /** The ID of the site's first event log, followed by the ID of each `slipway restore` that led to the store. */
 export type Lineage = readonly string[];

@@ -1,6 +1,6 @@
 // Defines the read interface of the event log.
 
-import type { ProvisioningEvent } from './event.js';
+import type { ProvisioningEvent } from './event.ts';
 
 /** The event fields that can be read without decoding the event, for example by filters. */
 export interface EventHeader {

@@ -1,19 +1,19 @@
 // Defines the interface for calling a node's agent, with its results and failures.
 
-import type { AgentRelease, Architecture } from '../../../shared/agent/state/managed-settings.js';
-import type { StatusName } from '../../../shared/grpc/errors.js';
-import type { NodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { WithServiceProblems } from '../../../shared/model/installation.js';
-import type { SecretUse } from '../../../shared/model/node-files.js';
-import type { Payload } from '../../../shared/model/payload.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { SshPublicKey } from '../../../shared/trust/ssh.js';
-import type { KeyRefusal } from './binding.js';
-import type { Inventory } from './inventory.js';
-import type { TpmChallenge, TpmKeys } from './tpm.js';
+import type { AgentRelease, Architecture } from '../../../shared/agent/state/managed-settings.ts';
+import type { StatusName } from '../../../shared/grpc/errors.ts';
+import type { NodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import type { DownloadProgress } from '../../../shared/model/agent-upgrade.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import type { WithServiceProblems } from '../../../shared/model/installation.ts';
+import type { SecretUse } from '../../../shared/model/node-files.ts';
+import type { Payload } from '../../../shared/model/payload.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { SshPublicKey } from '../../../shared/trust/ssh.ts';
+import type { KeyRefusal } from './binding.ts';
+import type { Inventory } from './inventory.ts';
+import type { TpmChallenge, TpmKeys } from './tpm.ts';
 
 /** The payload as the provisioner sends it. */
 export interface Configuration extends Payload {

@@ -7,11 +7,11 @@ import {
   hasExpired,
   isBroken,
   isNotYetValid,
-} from '../../../shared/model/installation.js';
-import { isEstimate } from './compat/older-agents.js';
-import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.js';
-import { isWithin } from './node-past.js';
-import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.js';
+} from '../../../shared/model/installation.ts';
+import { isEstimate } from './compat/older-agents.ts';
+import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.ts';
+import { isWithin } from './node-past.ts';
+import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.ts';
 
 export type CredentialFault = 'MISSING' | 'KEY_MISMATCH' | 'NOT_YET_VALID' | 'EXPIRED';
 

@@ -1,10 +1,10 @@
 // Defines the discovery events that the scheduler handles.
 
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { WithServiceProblems } from '../../../shared/model/installation.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import type { WithServiceProblems } from '../../../shared/model/installation.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
 
 /** Whether the node reported to discovery or was found by a probe. */
 export type NodeSource = 'REPORTED' | 'PROBED';

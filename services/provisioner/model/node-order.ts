@@ -1,6 +1,6 @@
 // Defines the orders in which node records can be listed.
 
-import { latestAddressOf, type NodeRecord } from './node-record.js';
+import { latestAddressOf, type NodeRecord } from './node-record.ts';
 
 /** The record's properties that a list can be sorted by, and the type of each. */
 export const sortKeys = {

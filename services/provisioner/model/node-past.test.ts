@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { failure, provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
-import { boot, identity, provisionedEvent, sighted } from '../../../test/support/node-events.js';
-import { takenOver } from '../state/records/changes.js';
-import { isUpgradedBoot, recentReturns, upgradedFrom } from './node-past.js';
-import type { Outcome } from './outcome.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { failure, provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, identity, provisionedEvent, sighted } from '../../../test/support/node-events.ts';
+import { takenOver } from '../state/records/changes.ts';
+import { isUpgradedBoot, recentReturns, upgradedFrom } from './node-past.ts';
+import type { Outcome } from './outcome.ts';
 
 const a = identity('a');
 const hourMs = 3_600_000;

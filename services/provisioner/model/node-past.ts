@@ -1,8 +1,8 @@
 // Derives from a node's record the counts and waits that decide when it runs next. All functions are pure, and times
 // are Unix milliseconds. A node without a record has no past.
 
-import type { BootId } from '../../../shared/model/identity.js';
-import { awaitsResult, lastFinishedRun, type NodeRecord, type RecordedRun } from './node-record.js';
+import type { BootId } from '../../../shared/model/identity.ts';
+import { awaitsResult, lastFinishedRun, type NodeRecord, type RecordedRun } from './node-record.ts';
 
 type Past = NodeRecord | undefined;
 

@@ -1,21 +1,21 @@
 // Defines the persistent record of a node, and the filter that selects records.
 
-import type { ActivationCause } from '../../../shared/model/activation-failure.js';
-import type { DownloadProgress } from '../../../shared/model/agent-upgrade.js';
-import { findCause } from '../../../shared/model/causes.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
+import type { ActivationCause } from '../../../shared/model/activation-failure.ts';
+import type { DownloadProgress } from '../../../shared/model/agent-upgrade.ts';
+import { findCause } from '../../../shared/model/causes.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
 import type {
   CredentialId,
   CredentialKind,
   Installation,
   UnstoppedService,
-} from '../../../shared/model/installation.js';
-import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.js';
-import type { IncompleteState } from './incomplete-run.js';
-import type { IssuedCertificate } from './issued-certificate.js';
-import type { NodeSource } from './node-event.js';
-import { type OutcomeKind, refusalReason } from './outcome.js';
+} from '../../../shared/model/installation.ts';
+import type { ReleaseCause, StepName, StopAction, UpdateRequest } from './event.ts';
+import type { IncompleteState } from './incomplete-run.ts';
+import type { IssuedCertificate } from './issued-certificate.ts';
+import type { NodeSource } from './node-event.ts';
+import { type OutcomeKind, refusalReason } from './outcome.ts';
 
 export const nodeStates = [
   'WAITING',

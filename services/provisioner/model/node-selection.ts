@@ -1,7 +1,7 @@
 // Defines the filters with which operators select nodes.
 
-import type { Health } from './finding.js';
-import type { NodeFilter } from './node-record.js';
+import type { Health } from './finding.ts';
+import type { NodeFilter } from './node-record.ts';
 
 /** Adds the filters that a node's owner evaluates to those that the stores do. An empty list matches nothing. */
 export interface NodeSelection extends NodeFilter {

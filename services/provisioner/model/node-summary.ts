@@ -1,6 +1,6 @@
 // Defines the part of a node's record that events carry.
 
-import type { IssuedCertificate } from './issued-certificate.js';
+import type { IssuedCertificate } from './issued-certificate.ts';
 
 /** events.proto documents the properties. */
 export interface NodeSummary {

@@ -2,8 +2,8 @@
 
 import { hash } from 'node:crypto';
 import * as z from 'zod';
-import { personRoles } from '../../../shared/tls/roles.js';
-import { sha256Pattern } from '../../../shared/trust/stored-revocations.js';
+import { personRoles } from '../../../shared/tls/roles.ts';
+import { sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
 
 const time = z.number().min(0).max(8.64e15);
 

@@ -5,7 +5,7 @@ import type {
   helperFailures,
   runFailures,
   upgradeFailures,
-} from '../../../shared/model/causes.js';
+} from '../../../shared/model/causes.ts';
 
 /** The longest deferral that the helper or a node can request. */
 export const maxDeferralMs = 24 * 3_600_000;

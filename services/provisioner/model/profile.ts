@@ -1,6 +1,6 @@
 // Defines the error and the reply of a profile, which answers in place of the helper.
 
-import type { HelperReply } from './helper.js';
+import type { HelperReply } from './helper.ts';
 
 export type ProfileFailureReason = 'PROFILE_FAILED' | 'SECRET_MISSING';
 

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareReleases, isSameRelease } from './release-version.js';
+import { compareReleases, isSameRelease } from './release-version.ts';
 
 /** Each list is ordered from oldest to newest. */
 const orders: readonly (readonly string[])[] = [

@@ -1,10 +1,10 @@
 // Detects that a node has lost its profile, or that an update would remove its certificates.
 
-import type { CredentialId } from '../../../shared/model/installation.js';
-import { likelyIds } from './compat/older-agents.js';
-import { continuedCertificates, credentialIdsOf, type Delivery } from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import type { NodeRecord } from './node-record.js';
+import type { CredentialId } from '../../../shared/model/installation.ts';
+import { likelyIds } from './compat/older-agents.ts';
+import { continuedCertificates, credentialIdsOf, type Delivery } from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import type { NodeRecord } from './node-record.ts';
 
 /** Returns the failure that applies if no profile matches the node, or undefined if the helper already configures it. */
 export function profileLoss(

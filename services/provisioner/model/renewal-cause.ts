@@ -1,9 +1,9 @@
 // Defines why a credential may be renewed. The rule is applied to a check-in, and again to the node's own answer in the run.
 
-import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
-import type { Approval } from './ca-approvals.js';
-import { isEstimate, type NodeCredentials } from './compat/older-agents.js';
-import { type CredentialFault, faultOf, isRenewable } from './node-condition.js';
+import type { Credential, CredentialKind } from '../../../shared/model/installation.ts';
+import type { Approval } from './ca-approvals.ts';
+import { isEstimate, type NodeCredentials } from './compat/older-agents.ts';
+import { type CredentialFault, faultOf, isRenewable } from './node-condition.ts';
 
 export type RenewalCause = CredentialFault | 'CA_ROTATED' | 'DUE' | 'REQUESTED';
 

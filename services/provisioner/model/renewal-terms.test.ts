@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Credential } from '../../../shared/model/installation.js';
-import { tlsPathsOf } from './certificate-files.js';
-import { pairCertificates } from './certificate-pairs.js';
-import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.js';
-import type { Delivery } from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import { renewalTerms } from './renewal-terms.js';
+import type { Credential } from '../../../shared/model/installation.ts';
+import { tlsPathsOf } from './certificate-files.ts';
+import { pairCertificates } from './certificate-pairs.ts';
+import { type TlsCertificateRequest, tlsIdOf } from './certificate-request.ts';
+import type { Delivery } from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import { renewalTerms } from './renewal-terms.ts';
 
 const common = { directory: '/', names: undefined, lifetimeMs: 1, owner: '', group: '' };
 const named = (path: string, more: Partial<TlsCertificateRequest> = {}): TlsCertificateRequest => ({

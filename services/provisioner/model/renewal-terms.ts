@@ -6,20 +6,20 @@ import {
   type CredentialId,
   credentialId,
   kindOf,
-} from '../../../shared/model/installation.js';
-import { tlsPathsOf } from './certificate-files.js';
-import { pairCertificates } from './certificate-pairs.js';
+} from '../../../shared/model/installation.ts';
+import { tlsPathsOf } from './certificate-files.ts';
+import { pairCertificates } from './certificate-pairs.ts';
 import {
   type CertificatePaths,
   certificateRequest,
   type TlsCertificateRequest,
   tlsIdOf,
   tlsRequestsOf,
-} from './certificate-request.js';
-import { guessTerms } from './compat/older-agents.js';
-import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import type { RenewalFailure } from './node-record.js';
+} from './certificate-request.ts';
+import { guessTerms } from './compat/older-agents.ts';
+import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import type { RenewalFailure } from './node-record.ts';
 
 export interface RenewalTerms {
   readonly terms: CredentialTerms;

@@ -1,7 +1,7 @@
 // Defines "restored". The event log gets a new ID exactly when the store may have gone back in time: after
 // `slipway restore`, a failover, a restored dump or a copied data_dir. An import and an upgrade keep the ID.
 
-import type { NodeRecord } from './node-record.js';
+import type { NodeRecord } from './node-record.ts';
 
 /** Differs from the ID of every log. */
 export const noLogId = '';

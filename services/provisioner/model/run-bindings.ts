@@ -1,9 +1,9 @@
 // Defines the bindings as a run uses them.
 
-import type { RunId } from '../../../shared/model/identity.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { Applicant, Binding, Machine, NamePolicy, Rejection } from './binding.js';
-import type { CallLimits, NodeAgent } from './node-agent.js';
+import type { RunId } from '../../../shared/model/identity.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { Applicant, Binding, Machine, NamePolicy, Rejection } from './binding.ts';
+import type { CallLimits, NodeAgent } from './node-agent.ts';
 
 /** The caller must get this proof from the machine, and enrol it again with the result. */
 export type ProofDue =

@@ -1,7 +1,7 @@
 // Dates run IDs, and marks them so that a site recognises its own runs even if a crash has lost their events.
 
 import { createHmac } from 'node:crypto';
-import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
+import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.ts';
 
 /** The mark replaces the last 40 bits of a UUIDv7. They are random, so the IDs stay ordered by time. */
 const markLength = 10;

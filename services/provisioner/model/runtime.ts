@@ -1,9 +1,9 @@
 // Defines the process-wide services that the provisioner's components receive.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { EventSink } from './event.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { EventSink } from './event.ts';
 
 /** The wiring spreads one such object into the options of each component, which picks the members that it uses. */
 export interface Runtime {

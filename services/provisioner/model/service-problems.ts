@@ -1,7 +1,7 @@
 // Derives from a node's record which of its services may not be in the state that its files describe.
 
-import type { ServiceProblem, UnstoppedService } from '../../../shared/model/installation.js';
-import type { NodeRecord } from './node-record.js';
+import type { ServiceProblem, UnstoppedService } from '../../../shared/model/installation.ts';
+import type { NodeRecord } from './node-record.ts';
 
 export interface OpenProblem extends UnstoppedService {
   readonly problem: ServiceProblem;

@@ -1,7 +1,7 @@
 // Defines how a node's TPM is queried, and the result of its attestation.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import type { TpmAlgorithm } from '../../../shared/trust/tpm.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { TpmAlgorithm } from '../../../shared/trust/tpm.ts';
 
 /** A TPM that a node has proved to have. Bindings and deliveries store it, so property names are a stored format. */
 export interface VerifiedTpm {

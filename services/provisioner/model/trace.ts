@@ -1,7 +1,7 @@
 // Defines the tracing interface that runs use. Spans carry names, numbers and codes, but no messages or node data,
 // because those may contain secrets.
 
-import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
 
 export type SpanAttributes = Readonly<Record<string, string | number>>;
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import type { RunId } from '../../../shared/model/identity.js';
-import type { Delivery } from './delivery.js';
-import { matchDeliveries } from './delivery-match.js';
-import type { NodeRecord } from './node-record.js';
-import { isUnknownContent } from './unknown-content.js';
+import type { RunId } from '../../../shared/model/identity.ts';
+import type { Delivery } from './delivery.ts';
+import { matchDeliveries } from './delivery-match.ts';
+import type { NodeRecord } from './node-record.ts';
+import { isUnknownContent } from './unknown-content.ts';
 
 const [first, second, third] = ['1', '2', '3'] as [RunId, RunId, RunId];
 const delivery = (runId: RunId, fields = {}) =>

@@ -4,10 +4,10 @@
 // is newer than any that the store has, and an update would send it the old password. A node that was reverted to a snapshot
 // can have a configuration that is not stored either, but that one is older, so any update may replace it.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import { hasKnownFiles } from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import { findRun, installedRun, type NodeRecord } from './node-record.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { hasKnownFiles } from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import { findRun, installedRun, type NodeRecord } from './node-record.ts';
 
 /** Returns true if the node's latest configuration is newer than its stored deliveries. */
 export function isUnknownContent(match: DeliveryMatch, record: NodeRecord): boolean {

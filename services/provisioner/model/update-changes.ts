@@ -1,8 +1,8 @@
 // Computes what an update would change on a node, and which of its certificates it would keep.
 
-import type { Credential, CredentialKind } from '../../../shared/model/installation.js';
-import { type CredentialId, credentialId } from '../../../shared/model/installation.js';
-import { keepableCredentials } from './compat/older-agents.js';
+import type { Credential, CredentialKind } from '../../../shared/model/installation.ts';
+import { type CredentialId, credentialId } from '../../../shared/model/installation.ts';
+import { keepableCredentials } from './compat/older-agents.ts';
 import {
   continuedCertificates,
   coversAgentRelease,
@@ -10,9 +10,9 @@ import {
   partNameOf,
   partNames,
   termsOf,
-} from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import { faultOf } from './node-condition.js';
+} from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import { faultOf } from './node-condition.ts';
 
 /** Each list is sorted. */
 export interface PathChanges {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { holdsRenewals } from './waiting-renewals.js';
+import { holdsRenewals } from './waiting-renewals.ts';
 
 test.each([
   { isEnrolmentClosed: true, hasRestoredRevision: false, isNewer: false, isHeld: true },

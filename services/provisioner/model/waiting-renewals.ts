@@ -1,12 +1,12 @@
 // Decides which renewals wait after a restore. A restored site may grant older names than a certificate has.
 
-import { type Credential, credentialId } from '../../../shared/model/installation.js';
-import { type Delivery, hasKnownFiles, termsOf } from './delivery.js';
-import type { DeliveryMatch } from './delivery-match.js';
-import { faultOf } from './node-condition.js';
-import type { NodeRecord, WaitingRenewal } from './node-record.js';
-import { overdueShare, type RenewalSite } from './renewal-cause.js';
-import { hasUnknownContent } from './unknown-content.js';
+import { type Credential, credentialId } from '../../../shared/model/installation.ts';
+import { type Delivery, hasKnownFiles, termsOf } from './delivery.ts';
+import type { DeliveryMatch } from './delivery-match.ts';
+import { faultOf } from './node-condition.ts';
+import type { NodeRecord, WaitingRenewal } from './node-record.ts';
+import { overdueShare, type RenewalSite } from './renewal-cause.ts';
+import { hasUnknownContent } from './unknown-content.ts';
 
 type RestoredSite = Pick<RenewalSite, 'isEnrolmentClosed' | 'hasRestoredRevision'>;
 

@@ -1,6 +1,6 @@
 // Defines a webhook's settings and its stored cursor.
 
-import type { Secret } from '../../../shared/trust/secret.js';
+import type { Secret } from '../../../shared/trust/secret.ts';
 
 /** The characters of a webhook's `name`. @limit webhooks A configuration error. */
 const maxNameLength = 63;

@@ -1,17 +1,17 @@
 // Validates a configuration, and the files that it names, with the service's own startup code.
 
-import { systemClock } from '../../../shared/async/clock.js';
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { ConfigError, type Problem } from '../../../shared/config-error.js';
-import { finishCheck, warningsTo } from '../../../shared/process/config-check.js';
-import { loadProvisionerConfig } from '../config.js';
-import { findCommandProblem } from '../content/helper/command.js';
-import { ProfileFiles, readBounded } from '../content/profiles/files.js';
-import { loadProfiles } from '../content/profiles/load.js';
-import { type SiteFeatures, siteFeatures } from '../content/profiles/warnings.js';
-import { tracingEndpoint } from '../monitoring/tracing/open-tracer.js';
-import { openTrust } from '../startup/trust.js';
-import { findDataDirProblem } from '../state/store/local/data-dir.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { ConfigError, type Problem } from '../../../shared/config-error.ts';
+import { finishCheck, warningsTo } from '../../../shared/process/config-check.ts';
+import { loadProvisionerConfig } from '../config.ts';
+import { findCommandProblem } from '../content/helper/command.ts';
+import { ProfileFiles, readBounded } from '../content/profiles/files.ts';
+import { loadProfiles } from '../content/profiles/load.ts';
+import { type SiteFeatures, siteFeatures } from '../content/profiles/warnings.ts';
+import { tracingEndpoint } from '../monitoring/tracing/open-tracer.ts';
+import { openTrust } from '../startup/trust.ts';
+import { findDataDirProblem } from '../state/store/local/data-dir.ts';
 
 /** @throws ConfigError listing every problem */
 export async function checkProvisioner(source: ConfigSource, warn: (warning: string) => void): Promise<void> {

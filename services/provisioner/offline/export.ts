@@ -1,16 +1,16 @@
 // Exports a store without the provisioner's API.
 
-import { messageOf } from '../../../shared/errors.js';
-import type { RestoreTarget } from '../restore/pending-restore.js';
-import { hasKeyedJournal } from '../state/store/local/keyed-journal.js';
-import { LmdbLoadError } from '../state/store/local/lmdb-library.js';
-import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../state/store/local/open.js';
-import { PauseFile } from '../state/store/local/pause-file.js';
-import { withJournals } from '../state/store/local/scan-journals.js';
-import { Database } from '../state/store/postgres/database.js';
-import { exportDatabase, exportJournals } from '../state/store/snapshot/export.js';
-import type { SnapshotSink } from '../state/store/snapshot/format.js';
-import type { Progress } from '../state/store/transfer.js';
+import { messageOf } from '../../../shared/errors.ts';
+import type { RestoreTarget } from '../restore/pending-restore.ts';
+import { hasKeyedJournal } from '../state/store/local/keyed-journal.ts';
+import { LmdbLoadError } from '../state/store/local/lmdb-library.ts';
+import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../state/store/local/open.ts';
+import { PauseFile } from '../state/store/local/pause-file.ts';
+import { withJournals } from '../state/store/local/scan-journals.ts';
+import { Database } from '../state/store/postgres/database.ts';
+import { exportDatabase, exportJournals } from '../state/store/snapshot/export.ts';
+import type { SnapshotSink } from '../state/store/snapshot/format.ts';
+import type { Progress } from '../state/store/transfer.ts';
 
 export type { SnapshotSink };
 

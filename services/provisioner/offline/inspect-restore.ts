@@ -1,19 +1,19 @@
 // Loads a backup's snapshot into a temporary store, and opens that as a single provisioner does at its start.
 
-import { warningsTo } from '../../../shared/process/config-check.js';
-import { bindingSchema } from '../identity/bindings/bindings.js';
-import { allPartitions } from '../model/partition.js';
-import { loadPendingRestore } from '../restore/pending-restore.js';
-import { openStores, type Stores } from '../startup/open-stores.js';
-import { loadLmdb } from '../state/store/local/lmdb-library.js';
+import { warningsTo } from '../../../shared/process/config-check.ts';
+import { bindingSchema } from '../identity/bindings/bindings.ts';
+import { allPartitions } from '../model/partition.ts';
+import { loadPendingRestore } from '../restore/pending-restore.ts';
+import { openStores, type Stores } from '../startup/open-stores.ts';
+import { loadLmdb } from '../state/store/local/lmdb-library.ts';
 import {
   attempt,
   type Inspection,
   type InspectionContext,
   inspectSite,
   type Settings,
-} from './inspect-site.js';
-import type { ReadSpace } from './inspected-entries.js';
+} from './inspect-site.ts';
+import type { ReadSpace } from './inspected-entries.ts';
 
 export interface RestorePaths {
   /** The folder with the snapshot and the request to load it. */

@@ -1,27 +1,27 @@
 // Opens the credentials, secrets and profiles of a backup as a provisioner does at its start. It contacts no database,
 // Vault or other service, and runs no helper.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { ignoreErrors, messageOf } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
-import { warningsTo } from '../../../shared/process/config-check.js';
-import type { loadSettingsOnly } from '../config.js';
-import { loadBundle } from '../content/profiles/bundle.js';
-import { ProfileFiles, readBounded } from '../content/profiles/files.js';
-import { type LoadedProfiles, loadProfiles } from '../content/profiles/load.js';
-import { isPerNode } from '../content/profiles/secret-values.js';
-import { keyIdOf } from '../content/profiles/secrets/cipher.js';
-import { KeyFit } from '../content/profiles/secrets/key-fit.js';
-import { hasSecretFile } from '../content/profiles/secrets/read.js';
-import { SiteSecrets } from '../content/profiles/secrets/site-secrets.js';
-import { mixedScopeProblem } from '../content/profiles/secrets/stored-secrets.js';
-import { readTokenFile } from '../content/tokens/token-file.js';
-import { openTrust } from '../startup/trust.js';
-import type { Progress } from '../state/store/transfer.js';
-import { readDigestKey, readDigestKeyFile } from '../updates/deliveries/digest-key.js';
-import type { Publication } from '../updates/revisions/revision-store.js';
-import { openStoredValues, type ReadSpace, readCurrentRevision } from './inspected-entries.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
+import { warningsTo } from '../../../shared/process/config-check.ts';
+import type { loadSettingsOnly } from '../config.ts';
+import { loadBundle } from '../content/profiles/bundle.ts';
+import { ProfileFiles, readBounded } from '../content/profiles/files.ts';
+import { type LoadedProfiles, loadProfiles } from '../content/profiles/load.ts';
+import { isPerNode } from '../content/profiles/secret-values.ts';
+import { keyIdOf } from '../content/profiles/secrets/cipher.ts';
+import { KeyFit } from '../content/profiles/secrets/key-fit.ts';
+import { hasSecretFile } from '../content/profiles/secrets/read.ts';
+import { SiteSecrets } from '../content/profiles/secrets/site-secrets.ts';
+import { mixedScopeProblem } from '../content/profiles/secrets/stored-secrets.ts';
+import { readTokenFile } from '../content/tokens/token-file.ts';
+import { openTrust } from '../startup/trust.ts';
+import type { Progress } from '../state/store/transfer.ts';
+import { readDigestKey, readDigestKeyFile } from '../updates/deliveries/digest-key.ts';
+import type { Publication } from '../updates/revisions/revision-store.ts';
+import { openStoredValues, type ReadSpace, readCurrentRevision } from './inspected-entries.ts';
 
 export type Settings = ReturnType<typeof loadSettingsOnly>;
 

@@ -1,15 +1,15 @@
 // Reads the stored secrets and the current revision from a stream of a store's entries, without holding the store.
 
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { Bundle } from '../content/profiles/bundle.js';
-import { SecretCipher } from '../content/profiles/secrets/cipher.js';
-import { openStoredValue, storedSecretSchema } from '../content/profiles/secrets/secret-store.js';
-import type { StoredValue } from '../content/profiles/secrets/stored-secrets.js';
-import { type KeyedEntry, type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
-import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
-import { type Publication, RevisionStore } from '../updates/revisions/revision-store.js';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { Bundle } from '../content/profiles/bundle.ts';
+import { SecretCipher } from '../content/profiles/secrets/cipher.ts';
+import { openStoredValue, storedSecretSchema } from '../content/profiles/secrets/secret-store.ts';
+import type { StoredValue } from '../content/profiles/secrets/stored-secrets.ts';
+import { type KeyedEntry, type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.ts';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.ts';
+import { type Publication, RevisionStore } from '../updates/revisions/revision-store.ts';
 
-export { type KeyedRow, toEntry } from '../state/store/keyed-rows.js';
+export { type KeyedRow, toEntry } from '../state/store/keyed-rows.ts';
 
 /** The spaces that the checks of a site read. */
 export const inspectedSpaces = [siteSpace, 'revision-chunks', 'secrets'] as const satisfies SpaceName[];

@@ -1,8 +1,8 @@
 // Decides from a provisioner's settings whether anyone learns of the site's problems.
 
-import type { ConfigSource } from '../../../shared/config/load.js';
-import { loadProvisionerConfig } from '../config.js';
-import { asksForProblems } from '../settings/webhooks.js';
+import type { ConfigSource } from '../../../shared/config/load.ts';
+import { loadProvisionerConfig } from '../config.ts';
+import { asksForProblems } from '../settings/webhooks.ts';
 
 /** @throws ConfigError if the settings are invalid */
 export function reportsProblems(source: ConfigSource): boolean {

@@ -5,12 +5,12 @@ export {
   bundleProblem,
   loadBundle,
   PublishableFiles,
-} from '../content/profiles/bundle.js';
-export { columnName, columnProblem } from '../content/profiles/data-table.js';
-export { type DirectoryLister, isStrayName, listOnDisk } from '../content/profiles/directory-listing.js';
-export { type FileKind, type FileReader, ProfileFiles, readBounded } from '../content/profiles/files.js';
-export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../content/profiles/load.js';
-export { profileNotes } from '../content/profiles/notes.js';
+} from '../content/profiles/bundle.ts';
+export { columnName, columnProblem } from '../content/profiles/data-table.ts';
+export { type DirectoryLister, isStrayName, listOnDisk } from '../content/profiles/directory-listing.ts';
+export { type FileKind, type FileReader, ProfileFiles, readBounded } from '../content/profiles/files.ts';
+export { type LoadedProfiles, type LoadOptions, loadProfiles } from '../content/profiles/load.ts';
+export { profileNotes } from '../content/profiles/notes.ts';
 export {
   type Evaluation,
   evaluateProfiles,
@@ -18,6 +18,6 @@ export {
   type ProfileSet,
   RenderError,
   readJson,
-} from '../content/profiles/profile-set.js';
-export { ProfileError } from '../model/profile.js';
-export { rowMatcherOf } from '../monitoring/selection/row-matcher.js';
+} from '../content/profiles/profile-set.ts';
+export { ProfileError } from '../model/profile.ts';
+export { rowMatcherOf } from '../monitoring/selection/row-matcher.ts';

@@ -9,9 +9,9 @@ export {
   type RestoreRequest,
   type RestoreTarget,
   StoreExistsError,
-} from '../restore/pending-restore.js';
-export { readUrlFile } from '../settings/cluster.js';
-export { importDataDir } from '../state/store/import-data-dir.js';
-export { SnapshotFile, SnapshotParser, type SnapshotSummary } from '../state/store/snapshot/read.js';
-export { storeFiles, withOldStores } from '../state/store/snapshot/replace-data-dir.js';
-export type { Progress, ReportBytes } from '../state/store/transfer.js';
+} from '../restore/pending-restore.ts';
+export { readUrlFile } from '../settings/cluster.ts';
+export { importDataDir } from '../state/store/import-data-dir.ts';
+export { SnapshotFile, SnapshotParser, type SnapshotSummary } from '../state/store/snapshot/read.ts';
+export { storeFiles, withOldStores } from '../state/store/snapshot/replace-data-dir.ts';
+export type { Progress, ReportBytes } from '../state/store/transfer.ts';

@@ -1,17 +1,17 @@
 // Reads the revocations of a store without the provisioner's API. It takes no lock, and decodes no other entries.
 
 import { join } from 'node:path';
-import { tryParseJson } from '../../../shared/json.js';
-import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
-import { type Revocation, revocationSchema } from '../operator/revocations.js';
-import type { RestoreTarget } from '../restore/pending-restore.js';
-import type { KeyedRow } from '../state/store/keyed-rows.js';
-import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
-import { isIntact, parseLine, readLines } from '../state/store/local/journal-file.js';
-import { checkLine, type Entry, fileName } from '../state/store/local/keyed-journal.js';
-import { readMarkedLogId } from '../state/store/local/open.js';
-import { Database, DatabaseError } from '../state/store/postgres/database.js';
-import { readVerifiedLogId } from '../state/store/postgres/verify-head.js';
+import { tryParseJson } from '../../../shared/json.ts';
+import { enrolmentSchema } from '../identity/bindings/enrolment-switch.ts';
+import { type Revocation, revocationSchema } from '../operator/revocations.ts';
+import type { RestoreTarget } from '../restore/pending-restore.ts';
+import type { KeyedRow } from '../state/store/keyed-rows.ts';
+import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.ts';
+import { isIntact, parseLine, readLines } from '../state/store/local/journal-file.ts';
+import { checkLine, type Entry, fileName } from '../state/store/local/keyed-journal.ts';
+import { readMarkedLogId } from '../state/store/local/open.ts';
+import { Database, DatabaseError } from '../state/store/postgres/database.ts';
+import { readVerifiedLogId } from '../state/store/postgres/verify-head.ts';
 
 export interface StoredRevocations {
   /** By key hash. */

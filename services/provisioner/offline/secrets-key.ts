@@ -1,15 +1,15 @@
 // Lets commands compare the content of `digest_key_file` with the key that a snapshot's secrets need.
 
-import type { Secret } from '../../../shared/trust/secret.js';
-import { KeyFit } from '../content/profiles/secrets/key-fit.js';
-import { toEntry } from '../state/store/keyed-rows.js';
-import type { KeyedEntry } from '../state/store/keyed-store.js';
-import { SnapshotFile } from '../state/store/snapshot/read.js';
-import type { ReportBytes } from '../state/store/transfer.js';
-import { openStoredValues } from './inspected-entries.js';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { KeyFit } from '../content/profiles/secrets/key-fit.ts';
+import { toEntry } from '../state/store/keyed-rows.ts';
+import type { KeyedEntry } from '../state/store/keyed-store.ts';
+import { SnapshotFile } from '../state/store/snapshot/read.ts';
+import type { ReportBytes } from '../state/store/transfer.ts';
+import { openStoredValues } from './inspected-entries.ts';
 
-export { keyIdOf } from '../content/profiles/secrets/cipher.js';
-export { readDigestKey } from '../updates/deliveries/digest-key.js';
+export { keyIdOf } from '../content/profiles/secrets/cipher.ts';
+export { readDigestKey } from '../updates/deliveries/digest-key.ts';
 
 /** Tries a key on each secret in a snapshot's file. @throws StartError if the snapshot is invalid */
 export async function fitOfKey(snapshot: string, key: Secret, report: ReportBytes): Promise<KeyFit> {

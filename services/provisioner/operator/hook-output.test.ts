@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { boot, identity } from '../../../test/support/node-events.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { boot, identity } from '../../../test/support/node-events.ts';
 import {
   type CallFailure,
   type NodeAgent,
   NodeCallError,
   type NodeDescription,
-} from '../model/node-agent.js';
-import { fetchHookOutput } from './hook-output.js';
+} from '../model/node-agent.ts';
+import { fetchHookOutput } from './hook-output.ts';
 
 const record = { identity: identity('web-1'), address: '192.0.2.1:7430' };
 const managed: NodeDescription = {

@@ -1,15 +1,15 @@
 // Implements GetHookOutput: fetches the output that a managed node has withheld. The output may contain secrets, so it
 // goes only to the caller.
 
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import { describe } from '../cycle/run/retry/retry-policy.js';
-import { Session } from '../cycle/run/session.js';
-import { ControlError } from '../model/control-error.js';
-import { NodeCallError } from '../model/node-agent.js';
-import type { NodeRecord } from '../model/node-record.js';
-import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
-import { toControlError } from './node-refusal.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import { describe } from '../cycle/run/retry/retry-policy.ts';
+import { Session } from '../cycle/run/session.ts';
+import { ControlError } from '../model/control-error.ts';
+import { NodeCallError } from '../model/node-agent.ts';
+import type { NodeRecord } from '../model/node-record.ts';
+import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.ts';
+import { toControlError } from './node-refusal.ts';
 
 export interface HookOutputOptions extends IdentifyOptions {
   readonly rpcTimeoutMs: number;

@@ -1,16 +1,16 @@
 // Connects to a node outside a run and verifies its identity, for operator requests.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import { type Cidr, type Lookup, resolveDialable } from '../../../shared/net/dial-policy.ts';
 import {
   awaitsStream,
   describe,
   failedBy,
   showsAnotherCertificate,
-} from '../cycle/run/retry/retry-policy.js';
-import { ControlError } from '../model/control-error.js';
+} from '../cycle/run/retry/retry-policy.ts';
+import { ControlError } from '../model/control-error.ts';
 import {
   type Contact,
   type Dial,
@@ -19,7 +19,7 @@ import {
   type NodeAgent,
   NodeCallError,
   type NodeDescription,
-} from '../model/node-agent.js';
+} from '../model/node-agent.ts';
 
 export interface IdentifyOptions {
   readonly dial: Dial;

@@ -1,10 +1,10 @@
 // Finds the new boot of a restarted node that does not report to discovery.
 
-import { sleep } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { ControlError } from '../model/control-error.js';
-import { type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
-import type { ContactedBoot } from './stop-node.js';
+import { sleep } from '../../../shared/async/clock.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { ControlError } from '../model/control-error.ts';
+import { type IdentifyOptions, withIdentifiedNode } from './identify-node.ts';
+import type { ContactedBoot } from './stop-node.ts';
 
 const pollIntervalMs = 2_000;
 const maxPolls = 300;

@@ -1,11 +1,11 @@
 // Converts a failed node call into the error that the operator receives.
 
-import { parseAgentReason } from '../../../shared/grpc/reasons.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { describe } from '../cycle/run/retry/retry-policy.js';
-import { ControlError } from '../model/control-error.js';
-import type { CallFailure } from '../model/node-agent.js';
-import type { Outcome } from '../model/outcome.js';
+import { parseAgentReason } from '../../../shared/grpc/reasons.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { describe } from '../cycle/run/retry/retry-policy.ts';
+import { ControlError } from '../model/control-error.ts';
+import type { CallFailure } from '../model/node-agent.ts';
+import type { Outcome } from '../model/outcome.ts';
 
 /** @param outcome the outcome that a run would have after this failure */
 export function toControlError(identity: Identity, failure: CallFailure, outcome?: Outcome): ControlError {

@@ -1,31 +1,31 @@
 // The entry point for operator requests: provision, reprovision, restart, shutdown, release, hook output and helper
 // dry runs.
 
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { ReleaseResult } from '../cycle/queue/operator-requests.js';
-import type { Binding } from '../model/binding.js';
-import { ControlError, refuseIfRetired } from '../model/control-error.js';
-import type { EventSink, StopAction } from '../model/event.js';
-import type { NodeRecord, OperatorCall } from '../model/node-record.js';
-import type { HostSummary } from '../monitoring/status/host-queries.js';
-import { sighted } from '../state/records/changes.js';
-import type { NodeRecords } from '../state/records/node-records.js';
-import { callEnded } from '../state/records/record-change.js';
-import { storableText } from '../state/records/storable-text.js';
-import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.js';
-import { fetchHookOutput } from './hook-output.js';
-import type { NodeLocation } from './identify-node.js';
-import { nextBoot } from './next-boot.js';
-import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.js';
-import { locationOf } from './recorded-location.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { ReleaseResult } from '../cycle/queue/operator-requests.ts';
+import type { Binding } from '../model/binding.ts';
+import { ControlError, refuseIfRetired } from '../model/control-error.ts';
+import type { EventSink, StopAction } from '../model/event.ts';
+import type { NodeRecord, OperatorCall } from '../model/node-record.ts';
+import type { HostSummary } from '../monitoring/status/host-queries.ts';
+import { sighted } from '../state/records/changes.ts';
+import type { NodeRecords } from '../state/records/node-records.ts';
+import { callEnded } from '../state/records/record-change.ts';
+import { storableText } from '../state/records/storable-text.ts';
+import { type DryRun, type DryRunInput, type DryRunOptions, dryRun } from './dry-run/dry-run.ts';
+import { fetchHookOutput } from './hook-output.ts';
+import type { NodeLocation } from './identify-node.ts';
+import { nextBoot } from './next-boot.ts';
+import { type ProvisionOptions, type ProvisionRequest, provision } from './provision.ts';
+import { locationOf } from './recorded-location.ts';
 import {
   type ContactedBoot,
   type StopOptions,
   type StopRequest,
   type StopResult,
   stopNode,
-} from './stop-node.js';
+} from './stop-node.ts';
 
 export interface ControlOptions extends ProvisionOptions, StopOptions {
   readonly records: NodeRecords;

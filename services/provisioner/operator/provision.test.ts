@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { FakeNode } from '../../../test/support/fakes/fake-node-agent.js';
-import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.js';
-import { sighted } from '../../../test/support/node-events.js';
-import { type ProvisionRequest, provision } from './provision.js';
+import { FakeNode } from '../../../test/support/fakes/fake-node-agent.ts';
+import { provisioned, SchedulerHarness } from '../../../test/support/harnesses/scheduler-harness.ts';
+import { sighted } from '../../../test/support/node-events.ts';
+import { type ProvisionRequest, provision } from './provision.ts';
 
 const address = '192.0.2.1:7430';
 

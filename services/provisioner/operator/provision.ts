@@ -1,13 +1,13 @@
 // Implements ProvisionHost: queues a host immediately, after identifying its node if necessary.
 
-import type { Identity } from '../../../shared/model/identity.js';
-import type { HostReader } from '../cycle/queue/host-reader.js';
-import type { OperatorRequests, RejectReason } from '../cycle/queue/operator-requests.js';
-import { ControlError } from '../model/control-error.js';
-import type { SightedNode } from '../model/node-event.js';
-import type { NodeRecords } from '../state/records/node-records.js';
-import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.js';
-import { recordedLocation } from './recorded-location.js';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { HostReader } from '../cycle/queue/host-reader.ts';
+import type { OperatorRequests, RejectReason } from '../cycle/queue/operator-requests.ts';
+import { ControlError } from '../model/control-error.ts';
+import type { SightedNode } from '../model/node-event.ts';
+import type { NodeRecords } from '../state/records/node-records.ts';
+import { type IdentifiedNode, type IdentifyOptions, withIdentifiedNode } from './identify-node.ts';
+import { recordedLocation } from './recorded-location.ts';
 
 export interface ProvisionOptions extends IdentifyOptions {
   readonly operatorRequests: OperatorRequests;

@@ -1,17 +1,17 @@
 // Queries a node to determine whether a Reprovision, Restart or Shutdown call took effect after its reply was lost.
 
-import { backoffMs } from '../../../shared/async/backoff.js';
-import { sleep } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import { describe, isTransient, showsAnotherCertificate } from '../cycle/run/retry/retry-policy.js';
-import { getRunStatus } from '../cycle/run/retry/run-status.js';
-import type { Session } from '../cycle/run/session.js';
-import { ControlError } from '../model/control-error.js';
-import type { StopAction } from '../model/event.js';
-import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../model/node-agent.js';
-import type { IdentifiedNode, IdentifyOptions } from './identify-node.js';
-import { stopCalls } from './stop-calls.js';
+import { backoffMs } from '../../../shared/async/backoff.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import { describe, isTransient, showsAnotherCertificate } from '../cycle/run/retry/retry-policy.ts';
+import { getRunStatus } from '../cycle/run/retry/run-status.ts';
+import type { Session } from '../cycle/run/session.ts';
+import { ControlError } from '../model/control-error.ts';
+import type { StopAction } from '../model/event.ts';
+import { type CallFailure, type CallLimits, type NodeAgent, NodeCallError } from '../model/node-agent.ts';
+import type { IdentifiedNode, IdentifyOptions } from './identify-node.ts';
+import { stopCalls } from './stop-calls.ts';
 
 export interface LostReply {
   readonly options: IdentifyOptions & { readonly rpcTimeoutMs: number; readonly random: Random };

@@ -1,8 +1,8 @@
 // Determines where to contact a node from its record.
 
-import { isCallHome } from '../../../shared/model/route.js';
-import type { NodeRecord } from '../model/node-record.js';
-import type { NodeLocation } from './identify-node.js';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { NodeRecord } from '../model/node-record.ts';
+import type { NodeLocation } from './identify-node.ts';
 
 /**
  * Returns undefined if there is no recorded address. The connection is pinned to the recorded certificate. There is

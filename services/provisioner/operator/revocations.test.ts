@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { RevokedKeys } from '../../../shared/tls/revoked-keys.js';
-import type { RevocationKind } from '../model/revocation.js';
-import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
-import { Revocations } from './revocations.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { RevokedKeys } from '../../../shared/tls/revoked-keys.ts';
+import type { RevocationKind } from '../model/revocation.ts';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.ts';
+import { Revocations } from './revocations.ts';
 
 const [space, key] = ['revoked-operators', 'ab'.repeat(32)];
 

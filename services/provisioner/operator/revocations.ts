@@ -5,19 +5,19 @@
 // database has lost.
 
 import * as z from 'zod';
-import { waitAtMost } from '../../../shared/async/clock.js';
-import { repeat } from '../../../shared/async/repeat.js';
-import { messageOf } from '../../../shared/errors.js';
+import { waitAtMost } from '../../../shared/async/clock.ts';
+import { repeat } from '../../../shared/async/repeat.ts';
+import { messageOf } from '../../../shared/errors.ts';
 import {
   maxRevocations,
   revocationsCapacity,
   sha256Pattern,
-} from '../../../shared/trust/stored-revocations.js';
-import type { RevocationReach, Sightings } from '../cycle/sightings/sightings.js';
-import type { RevocationKind } from '../model/revocation.js';
-import type { Runtime } from '../model/runtime.js';
-import type { KeyedStore } from '../state/store/keyed-store.js';
-import { Space } from '../state/store/space.js';
+} from '../../../shared/trust/stored-revocations.ts';
+import type { RevocationReach, Sightings } from '../cycle/sightings/sightings.ts';
+import type { RevocationKind } from '../model/revocation.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { KeyedStore } from '../state/store/keyed-store.ts';
+import { Space } from '../state/store/space.ts';
 
 export interface RevocationsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly kind: RevocationKind;

@@ -1,7 +1,7 @@
 // Describes the calls that end a node's current boot at an operator's request.
 
-import type { StopAction } from '../model/event.js';
-import type { Caller, CallLimits, NodeAgent, RunStatus } from '../model/node-agent.js';
+import type { StopAction } from '../model/event.ts';
+import type { Caller, CallLimits, NodeAgent, RunStatus } from '../model/node-agent.ts';
 
 /** A node's acceptance of a call. */
 export interface Accepted {

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.js';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { FakeClock, settle } from '../../../test/support/fakes/fake-clock.ts';
 import {
   anotherCertificate,
   dropped,
@@ -9,12 +9,12 @@ import {
   refused,
   status,
   timedOut,
-} from '../../../test/support/fakes/fake-node-agent.js';
-import { Fences } from '../cycle/run/fences.js';
-import { ControlError } from '../model/control-error.js';
-import type { StopAction } from '../model/event.js';
-import type { NodeLocation } from './identify-node.js';
-import { type StopResult, stopNode } from './stop-node.js';
+} from '../../../test/support/fakes/fake-node-agent.ts';
+import { Fences } from '../cycle/run/fences.ts';
+import { ControlError } from '../model/control-error.ts';
+import type { StopAction } from '../model/event.ts';
+import type { NodeLocation } from './identify-node.ts';
+import { type StopResult, stopNode } from './stop-node.ts';
 
 const given: NodeLocation = { kind: 'GIVEN', address: '192.0.2.1:7430' };
 

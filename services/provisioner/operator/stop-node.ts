@@ -1,26 +1,26 @@
 // Implements ReprovisionHost, RestartNode and ShutdownNode: sends the call that ends a node's boot, with retries.
 
-import { backoffMs } from '../../../shared/async/backoff.js';
-import { sleep } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { Fences } from '../cycle/run/fences.js';
-import { classifyFailure, mayHaveHadEffect } from '../cycle/run/retry/retry-policy.js';
-import { Session } from '../cycle/run/session.js';
-import { keyMismatch } from '../model/binding.js';
-import { ControlError } from '../model/control-error.js';
-import type { StopAction } from '../model/event.js';
-import { type CallFailure, NodeCallError } from '../model/node-agent.js';
+import { backoffMs } from '../../../shared/async/backoff.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { Fences } from '../cycle/run/fences.ts';
+import { classifyFailure, mayHaveHadEffect } from '../cycle/run/retry/retry-policy.ts';
+import { Session } from '../cycle/run/session.ts';
+import { keyMismatch } from '../model/binding.ts';
+import { ControlError } from '../model/control-error.ts';
+import type { StopAction } from '../model/event.ts';
+import { type CallFailure, NodeCallError } from '../model/node-agent.ts';
 import {
   type IdentifiedNode,
   type IdentifyOptions,
   type NodeLocation,
   withIdentifiedNode,
-} from './identify-node.js';
-import { toControlError } from './node-refusal.js';
-import { type LostReply, reconcileStop } from './reconcile-stop.js';
-import { type Accepted, stopCalls } from './stop-calls.js';
+} from './identify-node.ts';
+import { toControlError } from './node-refusal.ts';
+import { type LostReply, reconcileStop } from './reconcile-stop.ts';
+import { type Accepted, stopCalls } from './stop-calls.ts';
 
 export interface StopOptions extends IdentifyOptions {
   readonly tokens: () => readonly Secret[];

@@ -1,8 +1,8 @@
 // Logs the progress of a restore that the provisioner loads at its start.
 
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { Progress } from '../state/store/transfer.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { Progress } from '../state/store/transfer.ts';
 
 const intervalMs = 10_000;
 

@@ -1,12 +1,12 @@
 import { Readable } from 'node:stream';
 import { expect, expectTypeOf, test } from 'vitest';
-import { nodeRecord } from '../../../test/support/node-records.js';
-import { type Approvals, sshAuthorityOf } from '../model/ca-approvals.js';
-import { newRow, toEntry } from '../state/store/keyed-rows.js';
-import type { KeyedStore, SiteKey, SpaceName } from '../state/store/keyed-store.js';
-import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.js';
-import { noProgress, type StoreBatch, type StoreReader } from '../state/store/transfer.js';
-import { mergeForRestore, mergeStores } from './merge.js';
+import { nodeRecord } from '../../../test/support/node-records.ts';
+import { type Approvals, sshAuthorityOf } from '../model/ca-approvals.ts';
+import { newRow, toEntry } from '../state/store/keyed-rows.ts';
+import type { KeyedStore, SiteKey, SpaceName } from '../state/store/keyed-store.ts';
+import { MemoryKeyedStore } from '../state/store/local/memory-keyed-store.ts';
+import { noProgress, type StoreBatch, type StoreReader } from '../state/store/transfer.ts';
+import { mergeForRestore, mergeStores } from './merge.ts';
 
 /** Values by `space/key`. */
 type Values = Record<string, unknown>;

@@ -1,12 +1,12 @@
 // Streams the content of a restored store from the backup and the stores that it replaces. It keeps only the retired
 // names and the entries of the merged spaces in memory.
 
-import { tryParseJson } from '../../../shared/json.js';
-import { type KeyedRow, newRow } from '../state/store/keyed-rows.js';
-import { siteSpace } from '../state/store/keyed-store.js';
-import type { Progress, StoreBatch, StoreReader } from '../state/store/transfer.js';
-import type { NameChange, Restore } from './rules.js';
-import { ruleOf, siteRules } from './spaces.js';
+import { tryParseJson } from '../../../shared/json.ts';
+import { type KeyedRow, newRow } from '../state/store/keyed-rows.ts';
+import { siteSpace } from '../state/store/keyed-store.ts';
+import type { Progress, StoreBatch, StoreReader } from '../state/store/transfer.ts';
+import type { NameChange, Restore } from './rules.ts';
+import { ruleOf, siteRules } from './spaces.ts';
 
 /** The part of a replaced store that can outlast a restore. */
 interface Survivors {

@@ -7,22 +7,22 @@ import { appendFile, readFile, rmdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import * as z from 'zod';
-import { messageOf } from '../../../shared/errors.js';
-import { withStagedFile } from '../../../shared/files/replace-file.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { newRow } from '../state/store/keyed-rows.js';
-import { type SiteKey, siteSpace } from '../state/store/keyed-store.js';
-import { prepareDataDir } from '../state/store/local/data-dir.js';
-import type { OpenOptions } from '../state/store/local/open.js';
-import { withJournals } from '../state/store/local/scan-journals.js';
-import { Database, DatabaseError, type Queryable } from '../state/store/postgres/database.js';
-import { copyInto, inBulkTransaction, lockSchema } from '../state/store/postgres/import.js';
-import { checkServer, migrate, toStartError } from '../state/store/postgres/open-database.js';
-import { hasKeyedData } from '../state/store/postgres/postgres-keyed.js';
-import { readEntries } from '../state/store/snapshot/export.js';
-import { entriesSchema, writeSnapshot } from '../state/store/snapshot/format.js';
-import { SnapshotFile } from '../state/store/snapshot/read.js';
+import { messageOf } from '../../../shared/errors.ts';
+import { withStagedFile } from '../../../shared/files/replace-file.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { newRow } from '../state/store/keyed-rows.ts';
+import { type SiteKey, siteSpace } from '../state/store/keyed-store.ts';
+import { prepareDataDir } from '../state/store/local/data-dir.ts';
+import type { OpenOptions } from '../state/store/local/open.ts';
+import { withJournals } from '../state/store/local/scan-journals.ts';
+import { Database, DatabaseError, type Queryable } from '../state/store/postgres/database.ts';
+import { copyInto, inBulkTransaction, lockSchema } from '../state/store/postgres/import.ts';
+import { checkServer, migrate, toStartError } from '../state/store/postgres/open-database.ts';
+import { hasKeyedData } from '../state/store/postgres/postgres-keyed.ts';
+import { readEntries } from '../state/store/snapshot/export.ts';
+import { entriesSchema, writeSnapshot } from '../state/store/snapshot/format.ts';
+import { SnapshotFile } from '../state/store/snapshot/read.ts';
 import {
   type BuildOptions,
   buildStores,
@@ -30,9 +30,9 @@ import {
   restoreIdIn,
   restoreMarker,
   withOldStores,
-} from '../state/store/snapshot/replace-data-dir.js';
-import { type ImportSource, noProgress, type Progress, type StoreReader } from '../state/store/transfer.js';
-import { mergeForRestore, mergeStores } from './merge.js';
+} from '../state/store/snapshot/replace-data-dir.ts';
+import { type ImportSource, noProgress, type Progress, type StoreReader } from '../state/store/transfer.ts';
+import { mergeForRestore, mergeStores } from './merge.ts';
 
 /** The files in the folder of a pending restore. */
 export const pendingFiles = { request: 'request.json', snapshot: 'store.jsonl' } as const;

@@ -1,8 +1,8 @@
 // Defines the ways in which a restore can treat the entries of a space.
 
 import type * as z from 'zod';
-import { tryParseJson } from '../../../shared/json.js';
-import type { SiteKey } from '../state/store/keyed-store.js';
+import { tryParseJson } from '../../../shared/json.ts';
+import type { SiteKey } from '../state/store/keyed-store.ts';
 
 /** A change to a name's binding. */
 export interface NameChange {

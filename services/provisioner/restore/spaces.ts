@@ -3,31 +3,31 @@
 
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import { storedSecretSchema } from '../content/profiles/secrets/secret-store.js';
-import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.js';
-import { enrolmentSchema } from '../identity/bindings/enrolment-switch.js';
-import { tokenTimesSchema } from '../identity/bindings/token-uses.js';
-import { unknownNodesSchema } from '../identity/bindings/unknown-nodes.js';
-import { issuedTokenSchema } from '../identity/tokens/issued-tokens.js';
-import { approvalsSchema, laterApprovals } from '../model/ca-approvals.js';
-import { lineageOf, lineageSchema } from '../model/lineage.js';
-import { laterUsed, operatorCertificateSchema } from '../model/operator-certificate.js';
-import { noLogId } from '../model/restored.js';
-import { announcedSchema } from '../monitoring/problems/announcer.js';
-import { lastBackupSchema } from '../monitoring/problems/backup-probe.js';
-import { fleetAnnouncementsSchema } from '../monitoring/problems/fleet-announcer.js';
-import { revocationSchema } from '../operator/revocations.js';
-import type { KeyedRow } from '../state/store/keyed-rows.js';
-import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.js';
-import { changeSchema } from '../updates/changes/change.js';
-import { scopePageSchema } from '../updates/changes/change-store.js';
-import { failedContentSchema } from '../updates/changes/content-results.js';
-import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.js';
-import { chunkSchema, historySchema } from '../updates/revisions/revision-store.js';
-import { absencePageSchema, headSchema } from '../updates/rollouts/head-format.js';
-import { claimSchema, entriesSchema } from '../updates/rollouts/rollout.js';
-import { selectionPageSchema } from '../updates/rollouts/rollout-store.js';
-import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.js';
+import { storedSecretSchema } from '../content/profiles/secrets/secret-store.ts';
+import { bindingSchema, tombstoneSchema } from '../identity/bindings/bindings.ts';
+import { enrolmentSchema } from '../identity/bindings/enrolment-switch.ts';
+import { tokenTimesSchema } from '../identity/bindings/token-uses.ts';
+import { unknownNodesSchema } from '../identity/bindings/unknown-nodes.ts';
+import { issuedTokenSchema } from '../identity/tokens/issued-tokens.ts';
+import { approvalsSchema, laterApprovals } from '../model/ca-approvals.ts';
+import { lineageOf, lineageSchema } from '../model/lineage.ts';
+import { laterUsed, operatorCertificateSchema } from '../model/operator-certificate.ts';
+import { noLogId } from '../model/restored.ts';
+import { announcedSchema } from '../monitoring/problems/announcer.ts';
+import { lastBackupSchema } from '../monitoring/problems/backup-probe.ts';
+import { fleetAnnouncementsSchema } from '../monitoring/problems/fleet-announcer.ts';
+import { revocationSchema } from '../operator/revocations.ts';
+import type { KeyedRow } from '../state/store/keyed-rows.ts';
+import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.ts';
+import { changeSchema } from '../updates/changes/change.ts';
+import { scopePageSchema } from '../updates/changes/change-store.ts';
+import { failedContentSchema } from '../updates/changes/content-results.ts';
+import { deliveryEntrySchema } from '../updates/deliveries/delivery-entry.ts';
+import { chunkSchema, historySchema } from '../updates/revisions/revision-store.ts';
+import { absencePageSchema, headSchema } from '../updates/rollouts/head-format.ts';
+import { claimSchema, entriesSchema } from '../updates/rollouts/rollout.ts';
+import { selectionPageSchema } from '../updates/rollouts/rollout-store.ts';
+import { followsName, fromBackup, merged, reset, type SpaceRule } from './rules.ts';
 
 const spaceRules: Readonly<Record<Exclude<SpaceName, typeof siteSpace>, SpaceRule>> = {
   bindings: followsName(bindingSchema, ({ changedAt, retired }) => ({

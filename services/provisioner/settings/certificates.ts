@@ -1,7 +1,7 @@
 // The `certificates` settings: the authorities that sign what `issue_certificate` requests.
 
 import * as z from 'zod';
-import { duration, flag, path, secretPath, text } from '../../../shared/config/fields.js';
+import { duration, flag, path, secretPath, text } from '../../../shared/config/fields.ts';
 
 const segments = /^[\w@-][\w.@-]*(?:\/[\w@-][\w.@-]*)*\/?$/;
 

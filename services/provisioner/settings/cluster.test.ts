@@ -3,9 +3,9 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { loadProvisionerConfig } from '../config.js';
-import { describeUrl } from '../state/store/postgres/url.js';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { loadProvisionerConfig } from '../config.ts';
+import { describeUrl } from '../state/store/postgres/url.ts';
 
 const url = 'postgres://slipway:hunter2@db.example.net/slipway';
 

@@ -2,16 +2,16 @@
 
 import { hostname } from 'node:os';
 import * as z from 'zod';
-import { duration, flag, hostPort, secret, secretPath, text } from '../../../shared/config/fields.js';
-import { ConfigError } from '../../../shared/config-error.js';
-import { messageOf } from '../../../shared/errors.js';
-import { readTextFile, TextFileError, type TextOptions } from '../../../shared/files/text-file.js';
-import { parseHostPort, parseIp } from '../../../shared/net/addresses.js';
-import { defaultPorts } from '../../../shared/net/typed-address.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { readTlsFiles } from '../state/store/postgres/tls-files.js';
-import { describeUrl, parametersOf, urlProblem } from '../state/store/postgres/url.js';
-import { urlWarnings } from '../state/store/postgres/url-warnings.js';
+import { duration, flag, hostPort, secret, secretPath, text } from '../../../shared/config/fields.ts';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { readTextFile, TextFileError, type TextOptions } from '../../../shared/files/text-file.ts';
+import { parseHostPort, parseIp } from '../../../shared/net/addresses.ts';
+import { defaultPorts } from '../../../shared/net/typed-address.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { readTlsFiles } from '../state/store/postgres/tls-files.ts';
+import { describeUrl, parametersOf, urlProblem } from '../state/store/postgres/url.ts';
+import { urlWarnings } from '../state/store/postgres/url-warnings.ts';
 
 const namePattern = /^[A-Za-z0-9][A-Za-z0-9._-]{0,252}$/;
 const nameFormat = 'a name of 1 to 253 letters, digits, dots, hyphens and underscores';

@@ -2,11 +2,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { systemClock } from '../../../shared/async/clock.js';
-import { identity } from '../../../test/support/node-events.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
-import { loadProvisionerConfig } from '../config.js';
-import { JoinRules } from '../identity/join/join-rules.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { identity } from '../../../test/support/node-events.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { loadProvisionerConfig } from '../config.ts';
+import { JoinRules } from '../identity/join/join-rules.ts';
 
 const valid = {
   name: 'web',

@@ -1,14 +1,14 @@
 // The `join` setting: schema, validation and warnings.
 
 import * as z from 'zod';
-import { expectedButGot } from '../../../shared/config/describe.js';
-import { listOf, oneOrList, path, text } from '../../../shared/config/fields.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import { namePatternProblem } from '../../../shared/model/name-pattern.js';
-import { proxyVariableFor } from '../../../shared/net/proxy-variables.js';
-import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.js';
-import { type ClaimConditions, flattenConditions } from '../model/claim-conditions.js';
-import { isSafeKeysUrl, type JoinRuleSettings, perJwtClaims } from '../model/join.js';
+import { expectedButGot } from '../../../shared/config/describe.ts';
+import { listOf, oneOrList, path, text } from '../../../shared/config/fields.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import { namePatternProblem } from '../../../shared/model/name-pattern.ts';
+import { proxyVariableFor } from '../../../shared/net/proxy-variables.ts';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.ts';
+import { type ClaimConditions, flattenConditions } from '../model/claim-conditions.ts';
+import { isSafeKeysUrl, type JoinRuleSettings, perJwtClaims } from '../model/join.ts';
 
 /** The join rules. @limit join A configuration error. */
 const maxRules = 100;

@@ -1,9 +1,9 @@
 // Checks the settings of a site that publishes its profiles.
 
 import { realpathSync } from 'node:fs';
-import { ConfigError } from '../../../shared/config-error.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { isWithin } from '../../../shared/model/file-rules.js';
+import { ConfigError } from '../../../shared/config-error.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { isWithin } from '../../../shared/model/file-rules.ts';
 
 type Paths<Name extends string> = { readonly [Key in Name]?: string | undefined };
 

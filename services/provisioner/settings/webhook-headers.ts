@@ -1,11 +1,11 @@
 // The schema of a webhook's `headers`. No message quotes a value, or an invalid name, which may contain one.
 
 import * as z from 'zod';
-import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
-import { secret, secretPath } from '../../../shared/config/fields.js';
-import { isMap } from '../../../shared/config/freeze.js';
-import type { HeaderSource } from '../model/webhook.js';
-import { headerValueProblem } from '../monitoring/webhooks/headers.js';
+import { describeKind, expectedButGot } from '../../../shared/config/describe.ts';
+import { secret, secretPath } from '../../../shared/config/fields.ts';
+import { isMap } from '../../../shared/config/freeze.ts';
+import type { HeaderSource } from '../model/webhook.ts';
+import { headerValueProblem } from '../monitoring/webhooks/headers.ts';
 
 /** The entries of a webhook's `headers`. @limit webhooks A configuration error. */
 const maxHeaders = 16;

@@ -1,8 +1,8 @@
 // The `webhooks` setting: schema, validation and warnings. No message quotes a URL, which may contain credentials.
 
 import * as z from 'zod';
-import { describeKind, expectedButGot } from '../../../shared/config/describe.js';
-import { formatDuration } from '../../../shared/config/durations.js';
+import { describeKind, expectedButGot } from '../../../shared/config/describe.ts';
+import { formatDuration } from '../../../shared/config/durations.ts';
 import {
   duration,
   enumOf,
@@ -11,11 +11,11 @@ import {
   secretPath,
   text,
   wholeNumber,
-} from '../../../shared/config/fields.js';
-import { suggestion } from '../../../shared/config/nearest.js';
-import { eventTypeNames, outcomeNames } from '../api/event-names.js';
-import { type WebhookSettings, webhookNamePattern } from '../model/webhook.js';
-import { headersField } from './webhook-headers.js';
+} from '../../../shared/config/fields.ts';
+import { suggestion } from '../../../shared/config/nearest.ts';
+import { eventTypeNames, outcomeNames } from '../api/event-names.ts';
+import { type WebhookSettings, webhookNamePattern } from '../model/webhook.ts';
+import { headersField } from './webhook-headers.ts';
 
 /** The entries of `webhooks`. @limit webhooks A configuration error. */
 const maxWebhooks = 32;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type ProvisionerConfig, provisionerSchema } from '../config.js';
-import { assessedSettings, settingEffects } from './assessed-settings.js';
-import type { Trust } from './trust.js';
+import { type ProvisionerConfig, provisionerSchema } from '../config.ts';
+import { assessedSettings, settingEffects } from './assessed-settings.ts';
+import type { Trust } from './trust.ts';
 
 const minimal = { tls: { mode: 'insecure' }, discovery: ['d:1'], profiles: '/profiles.yaml' };
 const defaults: ProvisionerConfig = { ...provisionerSchema.parse(minimal), tokens: [] };

@@ -1,7 +1,7 @@
 // Classifies each setting by its effect on assessments, which are the stored results of nodes' plans.
 
-import type { ProvisionerConfig } from '../config.js';
-import type { Trust } from './trust.js';
+import type { ProvisionerConfig } from '../config.ts';
+import type { Trust } from './trust.ts';
 
 type Effect =
   /** {@link assessedSettings} includes it, so that every node is assessed again after a change. */

@@ -1,28 +1,28 @@
 // Makes a provisioner a member of its cluster. Without `cluster.url`, it is the only member and forwards nothing.
 
 import { hostname } from 'node:os';
-import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import type { ServedService } from '../../../shared/grpc/server/server.js';
-import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.js';
-import type { Metrics } from '../../../shared/telemetry/metrics.js';
-import { clusterApi, type MemberParts } from '../api/cluster/cluster-api.js';
-import { peerService } from '../api/cluster/peer-service.js';
-import { Peers } from '../api/cluster/peers.js';
-import { ClusterPlanPeers } from '../api/cluster/plan-peers.js';
-import { peerSurveyor } from '../api/cluster/surveys.js';
-import { Membership, type MemberWork } from '../cluster/membership.js';
-import { registerClusterMetrics } from '../cluster/metrics.js';
-import { PeerSettings, secretFile } from '../cluster/peer-settings.js';
-import { WebhookOwners } from '../cluster/webhook-owners.js';
-import type { ProvisionerConfig } from '../config.js';
-import type { ProfileSource } from '../content/profiles/profile-source.js';
-import { hasSecretFile } from '../content/profiles/secrets/read.js';
-import type { Runtime } from '../model/runtime.js';
-import type { SurveyPeers } from '../monitoring/selection/coverage.js';
-import type { OwnershipStore } from '../state/store/ownership-store.js';
-import { digestSettings } from './shared-settings.js';
-import type { Trust } from './trust.js';
+import { insecureNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import type { ServedService } from '../../../shared/grpc/server/server.ts';
+import { formatHostPort, parseHostPort, parseIp } from '../../../shared/net/addresses.ts';
+import type { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { clusterApi, type MemberParts } from '../api/cluster/cluster-api.ts';
+import { peerService } from '../api/cluster/peer-service.ts';
+import { Peers } from '../api/cluster/peers.ts';
+import { ClusterPlanPeers } from '../api/cluster/plan-peers.ts';
+import { peerSurveyor } from '../api/cluster/surveys.ts';
+import { Membership, type MemberWork } from '../cluster/membership.ts';
+import { registerClusterMetrics } from '../cluster/metrics.ts';
+import { PeerSettings, secretFile } from '../cluster/peer-settings.ts';
+import { WebhookOwners } from '../cluster/webhook-owners.ts';
+import type { ProvisionerConfig } from '../config.ts';
+import type { ProfileSource } from '../content/profiles/profile-source.ts';
+import { hasSecretFile } from '../content/profiles/secrets/read.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { SurveyPeers } from '../monitoring/selection/coverage.ts';
+import type { OwnershipStore } from '../state/store/ownership-store.ts';
+import { digestSettings } from './shared-settings.ts';
+import type { Trust } from './trust.ts';
 
 export interface ClusterContext extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: OwnershipStore;

@@ -1,8 +1,8 @@
 import { chmodSync, cpSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { openTestStores, storeOlderRollouts } from '../../../test/support/store-suite.js';
-import { temporaryDirectory } from '../../../test/support/temporary-directory.js';
+import { openTestStores, storeOlderRollouts } from '../../../test/support/store-suite.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 

@@ -1,20 +1,20 @@
 // Opens the profiles of a site that publishes them, and builds the publisher, the changes and the secrets' commands.
 
-import type { Publishing } from '../api/revision-service.js';
-import type { ProvisionerConfig } from '../config.js';
-import { ProfileSource } from '../content/profiles/profile-source.js';
-import { SecretStore } from '../content/profiles/secrets/secret-store.js';
-import { siteFeatures } from '../content/profiles/warnings.js';
-import type { OperatorPause } from '../cycle/queue/pause.js';
-import type { Runtime } from '../model/runtime.js';
-import type { KeyedStore } from '../state/store/keyed-store.js';
-import { ChangeStore } from '../updates/changes/change-store.js';
-import { Changes } from '../updates/changes/changes.js';
-import type { ChangeContext } from '../updates/changes/context.js';
-import { PublishedOrigin } from '../updates/revisions/published-origin.js';
-import { Publisher, type PublisherOptions } from '../updates/revisions/publisher.js';
-import type { RevisionStore } from '../updates/revisions/revision-store.js';
-import { SecretCommands, type SecretCommandsOptions } from '../updates/secrets/secret-commands.js';
+import type { Publishing } from '../api/revision-service.ts';
+import type { ProvisionerConfig } from '../config.ts';
+import { ProfileSource } from '../content/profiles/profile-source.ts';
+import { SecretStore } from '../content/profiles/secrets/secret-store.ts';
+import { siteFeatures } from '../content/profiles/warnings.ts';
+import type { OperatorPause } from '../cycle/queue/pause.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { KeyedStore } from '../state/store/keyed-store.ts';
+import { ChangeStore } from '../updates/changes/change-store.ts';
+import { Changes } from '../updates/changes/changes.ts';
+import type { ChangeContext } from '../updates/changes/context.ts';
+import { PublishedOrigin } from '../updates/revisions/published-origin.ts';
+import { Publisher, type PublisherOptions } from '../updates/revisions/publisher.ts';
+import type { RevisionStore } from '../updates/revisions/revision-store.ts';
+import { SecretCommands, type SecretCommandsOptions } from '../updates/secrets/secret-commands.ts';
 
 export interface PublishedSite extends Pick<Runtime, 'clock' | 'log'> {
   readonly keyedStore: KeyedStore;

@@ -1,16 +1,16 @@
 // Lists the settings that must be the same on every member, because they affect nodes or shared data.
 
 import { createHash, createHmac } from 'node:crypto';
-import { withoutSecrets } from '../../../shared/model/profiles-revision.js';
-import type { RevocationList } from '../../../shared/trust/revoked-tokens.js';
-import { joinPrefix, profileParts, type SettingDigests, webhookPrefix } from '../cluster/peer-settings.js';
-import type { ProvisionerConfig } from '../config.js';
-import { flattenConditions } from '../model/claim-conditions.js';
-import type { JoinRuleSettings } from '../model/join.js';
-import { readHeaders } from '../monitoring/webhooks/headers.js';
-import { readKeys } from '../monitoring/webhooks/signing.js';
-import { type CaSources, caSettings } from '../updates/site-ca/loaded-cas.js';
-import type { Trust } from './trust.js';
+import { withoutSecrets } from '../../../shared/model/profiles-revision.ts';
+import type { RevocationList } from '../../../shared/trust/revoked-tokens.ts';
+import { joinPrefix, profileParts, type SettingDigests, webhookPrefix } from '../cluster/peer-settings.ts';
+import type { ProvisionerConfig } from '../config.ts';
+import { flattenConditions } from '../model/claim-conditions.ts';
+import type { JoinRuleSettings } from '../model/join.ts';
+import { readHeaders } from '../monitoring/webhooks/headers.ts';
+import { readKeys } from '../monitoring/webhooks/signing.ts';
+import { type CaSources, caSettings } from '../updates/site-ca/loaded-cas.ts';
+import type { Trust } from './trust.ts';
 
 /** Capacities, timeouts and paths are left out, because they may depend on the machine. */
 const plainSettings = [

@@ -1,34 +1,34 @@
 // Loads the provisioner's certificates, keys, tokens and secrets at startup, and reports all problems together.
 
-import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.js';
-import { warnIfWorldReadable } from '../../../shared/files/world-readable.js';
-import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.js';
-import { memoizeLast } from '../../../shared/memoize-last.js';
-import { parseHostPort } from '../../../shared/net/addresses.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { openStatementFile, type StatementFile } from '../../../shared/tls/ca-statement-file.js';
-import { parseCertificates } from '../../../shared/tls/certificate-chain.js';
-import { keysOf } from '../../../shared/trust/ca-statement.js';
-import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import type { TokenRevocations } from '../../../shared/trust/token-revocations.js';
-import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
-import { TrustError } from '../../../shared/trust/trust-error.js';
-import type { VerificationKey } from '../../../shared/trust/verification-key.js';
-import { VerificationKeySource } from '../../../shared/trust/verification-key-source.js';
-import type { ProvisionerConfig } from '../config.js';
-import { createCertificateGuard, serviceHostsOf } from '../content/certificates/certificate-guard.js';
-import { type Certificates, openCertificates } from '../content/certificates/open.js';
-import { defaultDenyPatterns, parseDenyList } from '../content/csr/deny-list.js';
-import { isSameKeyText, SigningFiles } from '../content/tokens/signing.js';
-import { TokenFile } from '../content/tokens/token-file.js';
-import type { Enrolment } from '../cycle/run/run-context.js';
-import { TpmList } from '../identity/attestation/tpm-list.js';
-import { JoinRules } from '../identity/join/join-rules.js';
-import type { Runtime } from '../model/runtime.js';
-import type { CredentialName } from '../monitoring/metrics/metrics.js';
-import type { StaleFile } from '../monitoring/status/credentials.js';
-import { checkSecretFiles } from '../monitoring/webhooks/secret-files.js';
+import { ConfigError, collectProblems, type Problem } from '../../../shared/config-error.ts';
+import { warnIfWorldReadable } from '../../../shared/files/world-readable.ts';
+import { loadTls, type Tls } from '../../../shared/grpc/server/load-tls.ts';
+import { memoizeLast } from '../../../shared/memoize-last.ts';
+import { parseHostPort } from '../../../shared/net/addresses.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { openStatementFile, type StatementFile } from '../../../shared/tls/ca-statement-file.ts';
+import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
+import { keysOf } from '../../../shared/trust/ca-statement.ts';
+import { type RevocationList, RevokedTokens } from '../../../shared/trust/revoked-tokens.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import type { TokenRevocations } from '../../../shared/trust/token-revocations.ts';
+import { TokenVerifier } from '../../../shared/trust/token-verifier.ts';
+import { TrustError } from '../../../shared/trust/trust-error.ts';
+import type { VerificationKey } from '../../../shared/trust/verification-key.ts';
+import { VerificationKeySource } from '../../../shared/trust/verification-key-source.ts';
+import type { ProvisionerConfig } from '../config.ts';
+import { createCertificateGuard, serviceHostsOf } from '../content/certificates/certificate-guard.ts';
+import { type Certificates, openCertificates } from '../content/certificates/open.ts';
+import { defaultDenyPatterns, parseDenyList } from '../content/csr/deny-list.ts';
+import { isSameKeyText, SigningFiles } from '../content/tokens/signing.ts';
+import { TokenFile } from '../content/tokens/token-file.ts';
+import type { Enrolment } from '../cycle/run/run-context.ts';
+import { TpmList } from '../identity/attestation/tpm-list.ts';
+import { JoinRules } from '../identity/join/join-rules.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { CredentialName } from '../monitoring/metrics/metrics.ts';
+import type { StaleFile } from '../monitoring/status/credentials.ts';
+import { checkSecretFiles } from '../monitoring/webhooks/secret-files.ts';
 
 export interface Trust {
   /** Undefined if tls.mode is insecure. */

@@ -1,9 +1,9 @@
 import { expect, it, vi } from 'vitest';
-import { systemClock } from '../../../shared/async/clock.js';
-import { StartError } from '../../../shared/process/start-error.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { DatabaseError } from '../state/store/postgres/database.js';
-import { waitForDatabase } from './wait-for-database.js';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { StartError } from '../../../shared/process/start-error.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { DatabaseError } from '../state/store/postgres/database.ts';
+import { waitForDatabase } from './wait-for-database.ts';
 
 function openAfter(code: string | undefined, message: string): Promise<string> {
   const error = new StartError('cannot join', { cause: new DatabaseError(message, code) });

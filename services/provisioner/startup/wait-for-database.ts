@@ -1,14 +1,14 @@
 // Waits at start for a cluster's database that is unavailable, and serves the monitor endpoints in the meantime.
 
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../shared/telemetry/metrics.js';
-import { type Monitor, startMonitor } from '../../../shared/telemetry/monitor.js';
-import type { ProvisionerConfig } from '../config.js';
-import { registerDatabaseMetrics } from '../monitoring/metrics/database.js';
-import { OutageTracker } from '../state/events/log/outage.js';
-import { DatabaseUnavailableError } from '../state/store/database-health.js';
-import { DatabaseError } from '../state/store/postgres/database.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { type Monitor, startMonitor } from '../../../shared/telemetry/monitor.ts';
+import type { ProvisionerConfig } from '../config.ts';
+import { registerDatabaseMetrics } from '../monitoring/metrics/database.ts';
+import { OutageTracker } from '../state/events/log/outage.ts';
+import { DatabaseUnavailableError } from '../state/store/database-health.ts';
+import { DatabaseError } from '../state/store/postgres/database.ts';
 
 const retryMs = 1_000;
 

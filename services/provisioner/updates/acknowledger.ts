@@ -1,16 +1,16 @@
 // Acknowledges check-ins to discovery once their effects are stored, so that the nodes stop repeating them. A lost
 // acknowledgement needs no retry, because the node's next repeat causes another.
 
-import type { Timer } from '../../../shared/async/clock.js';
-import { messageOf } from '../../../shared/errors.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Sightings } from '../cycle/sightings/sightings.js';
-import type { SightedNode } from '../model/node-event.js';
-import { installedRun, isOpen } from '../model/node-record.js';
-import type { RenewalSite } from '../model/renewal-cause.js';
-import type { Runtime } from '../model/runtime.js';
-import type { NodeRecords, RecordedEventSource } from '../state/records/node-records.js';
-import { nextRenewal } from './renewals/next-renewal.js';
+import type { Timer } from '../../../shared/async/clock.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Sightings } from '../cycle/sightings/sightings.ts';
+import type { SightedNode } from '../model/node-event.ts';
+import { installedRun, isOpen } from '../model/node-record.ts';
+import type { RenewalSite } from '../model/renewal-cause.ts';
+import type { Runtime } from '../model/runtime.ts';
+import type { NodeRecords, RecordedEventSource } from '../state/records/node-records.ts';
+import { nextRenewal } from './renewals/next-renewal.ts';
 
 export interface AcknowledgerOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'flush' | 'writeError'>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { RunResult } from '../cycle/run/run.js';
-import { attemptOf } from './attempt.js';
+import type { RunResult } from '../cycle/run/run.ts';
+import { attemptOf } from './attempt.ts';
 
 test.each([
   ['update', 'PROFILE_DEFERRED', 'FROZEN'],

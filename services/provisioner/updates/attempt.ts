@@ -1,11 +1,11 @@
 // Turns the end of one attempt at an update or a renewal into its result, and attributes a failure to the node or the site.
 
-import { deferrals } from '../../../shared/model/causes.js';
-import type { LastAttemptError, RunProgress } from '../cycle/run/progress.js';
-import type { RunResult } from '../cycle/run/run.js';
-import type { EventOf } from '../model/event.js';
-import type { Outcome } from '../model/outcome.js';
-import type { Update } from './steps/update-run.js';
+import { deferrals } from '../../../shared/model/causes.ts';
+import type { LastAttemptError, RunProgress } from '../cycle/run/progress.ts';
+import type { RunResult } from '../cycle/run/run.ts';
+import type { EventOf } from '../model/event.ts';
+import type { Outcome } from '../model/outcome.ts';
+import type { Update } from './steps/update-run.ts';
 
 export type Finish = Pick<EventOf<'UPDATE_FINISHED'>, 'state'> &
   Partial<Pick<EventOf<'UPDATE_FINISHED'>, 'reason' | 'cause' | 'message' | 'profile' | 'revision'>>;

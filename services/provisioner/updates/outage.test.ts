@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../shared/model/identity.js';
-import { attributeToOutage } from './outage.js';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { attributeToOutage } from './outage.ts';
 
 test.each([
   ['CUT_OFF', 'was up throughout', 0, 'CUT_OFF'],

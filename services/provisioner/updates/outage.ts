@@ -3,8 +3,8 @@
 // The provisioner knows only when discovery itself was up. It therefore takes an outage of the node's network, or one
 // that ended in the first half of the timeout, for a fault of the content.
 
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import type { RecordedUpdate } from '../model/node-record.js';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import type { RecordedUpdate } from '../model/node-record.ts';
 
 /**
  * Returns the failure with the cause DISCOVERY_DOWN if an outage can explain it.

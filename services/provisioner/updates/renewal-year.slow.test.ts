@@ -2,16 +2,16 @@
 // check-ins of nodes that are due are delivered.
 
 import { expect, test } from 'vitest';
-import { planRenewal } from '../../../shared/agent/state/credential-times.js';
-import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import type { KeyFingerprint } from '../../../shared/trust/node-key.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
-import { FakeRun } from '../../../test/support/fakes/fake-runs.js';
-import type { SightedNode } from '../model/node-event.js';
-import { InstallationTracker } from './installations/tracker.js';
-import { Updater } from './updater.js';
+import { planRenewal } from '../../../shared/agent/state/credential-times.ts';
+import { type Identity, newRunId, type RunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import type { KeyFingerprint } from '../../../shared/trust/node-key.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { FakeRecords } from '../../../test/support/fakes/fake-records.ts';
+import { FakeRun } from '../../../test/support/fakes/fake-runs.ts';
+import type { SightedNode } from '../model/node-event.ts';
+import { InstallationTracker } from './installations/tracker.ts';
+import { Updater } from './updater.ts';
 
 const [checkInMs, hourMs, dayMs] = [300_000, 3_600_000, 86_400_000];
 const lifetimeMs = 30 * dayMs;

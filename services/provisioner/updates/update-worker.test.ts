@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { FakeRecords } from '../../../test/support/fakes/fake-records.js';
-import { FakeRuns } from '../../../test/support/fakes/fake-runs.js';
-import { awaitsProof } from '../model/agent-upgrade.js';
-import type { Outcome } from '../model/outcome.js';
-import { upgradeReported } from '../state/records/apply-agent-upgrade.js';
-import type { UpdateOutcome } from './steps/update-run.js';
-import { UpdateWorker } from './update-worker.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { FakeRecords } from '../../../test/support/fakes/fake-records.ts';
+import { FakeRuns } from '../../../test/support/fakes/fake-runs.ts';
+import { awaitsProof } from '../model/agent-upgrade.ts';
+import type { Outcome } from '../model/outcome.ts';
+import { upgradeReported } from '../state/records/apply-agent-upgrade.ts';
+import type { UpdateOutcome } from './steps/update-run.ts';
+import { UpdateWorker } from './update-worker.ts';
 
 const identity = 'n1' as Identity;
 const progress = { receivedBytes: 1, totalBytes: 2 };

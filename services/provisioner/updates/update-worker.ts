@@ -6,25 +6,25 @@
 // switched off stays PENDING until its deadline, and then fails. The state is in the record, so the node's next owner
 // continues from it.
 
-import { backoffMs } from '../../../shared/async/backoff.js';
-import type { Timer } from '../../../shared/async/clock.js';
-import type { Semaphore } from '../../../shared/async/semaphore.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { isCallHome } from '../../../shared/model/route.js';
-import type { RunProgress } from '../cycle/run/progress.js';
-import type { RunInProgress, RunTask } from '../cycle/run/run.js';
-import { activeDownload, isProving, sendDeadline, yieldsToRenewals } from '../model/agent-upgrade.js';
-import type { RecordedUpdate, RecordOf } from '../model/node-record.js';
-import { isOpen } from '../model/node-record.js';
-import type { CancelCause } from '../model/outcome.js';
-import type { Runtime } from '../model/runtime.js';
-import { downloadAwaited } from '../state/records/apply-agent-upgrade.js';
-import { renewalsWait } from '../state/records/apply-update-event.js';
-import type { NodeRecords } from '../state/records/node-records.js';
-import { type Attempt, attemptOf, expiryOf, type Finish, failed } from './attempt.js';
-import type { InstallationTracker } from './installations/tracker.js';
-import type { StartUpdate } from './steps/sequences.js';
-import type { Update, UpdateOutcome } from './steps/update-run.js';
+import { backoffMs } from '../../../shared/async/backoff.ts';
+import type { Timer } from '../../../shared/async/clock.ts';
+import type { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import { isCallHome } from '../../../shared/model/route.ts';
+import type { RunProgress } from '../cycle/run/progress.ts';
+import type { RunInProgress, RunTask } from '../cycle/run/run.ts';
+import { activeDownload, isProving, sendDeadline, yieldsToRenewals } from '../model/agent-upgrade.ts';
+import type { RecordedUpdate, RecordOf } from '../model/node-record.ts';
+import { isOpen } from '../model/node-record.ts';
+import type { CancelCause } from '../model/outcome.ts';
+import type { Runtime } from '../model/runtime.ts';
+import { downloadAwaited } from '../state/records/apply-agent-upgrade.ts';
+import { renewalsWait } from '../state/records/apply-update-event.ts';
+import type { NodeRecords } from '../state/records/node-records.ts';
+import { type Attempt, attemptOf, expiryOf, type Finish, failed } from './attempt.ts';
+import type { InstallationTracker } from './installations/tracker.ts';
+import type { StartUpdate } from './steps/sequences.ts';
+import type { Update, UpdateOutcome } from './steps/update-run.ts';
 
 export interface UpdateWorkerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly recordOf: RecordOf;

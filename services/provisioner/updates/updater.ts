@@ -1,35 +1,35 @@
 // Starts the updates that operators request and the renewals that nodes need, and reads their results from the
 // nodes' reports. The records hold all of its state, so the next owner of a node continues the work.
 
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import type { ActivationFailure } from '../../../shared/model/activation-failure.js';
-import { activationReason } from '../../../shared/model/activation-failure.js';
-import type { CheckIn } from '../../../shared/model/check-in.js';
-import type { BootId, Identity, RunId } from '../../../shared/model/identity.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.js';
-import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.js';
-import type { Binding } from '../model/binding.js';
-import { ControlError, type ControlErrorReason, refuseIfRetired } from '../model/control-error.js';
-import type { UpdateRequest } from '../model/event.js';
-import { failedUpdateOf } from '../model/failed-update.js';
-import type { HostEvent, ProvisionedEvent, SightedNode } from '../model/node-event.js';
-import type { NodeRecord, RecordedUpdate } from '../model/node-record.js';
-import { installedRun, isOpen } from '../model/node-record.js';
-import type { CancelCause } from '../model/outcome.js';
-import type { RenewalSite } from '../model/renewal-cause.js';
-import { rolloutCaller } from '../model/rollout-caller.js';
-import { fellBack, upgradeReported } from '../state/records/apply-agent-upgrade.js';
-import { checkedIn } from '../state/records/apply-update-event.js';
-import type { NodeRecords } from '../state/records/node-records.js';
-import type { Acknowledger } from './acknowledger.js';
-import type { InstallationTracker } from './installations/tracker.js';
-import { attributeToOutage } from './outage.js';
-import { nextRenewal } from './renewals/next-renewal.js';
-import { RenewalPacer } from './renewals/renewal-pacer.js';
-import type { UpdateWorkerOptions } from './update-worker.js';
-import { UpdateWorker } from './update-worker.js';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { ActivationFailure } from '../../../shared/model/activation-failure.ts';
+import { activationReason } from '../../../shared/model/activation-failure.ts';
+import type { CheckIn } from '../../../shared/model/check-in.ts';
+import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { ThrottledWarning } from '../../../shared/telemetry/throttled-warning.ts';
+import { awaitsProof, yieldsToRenewals } from '../model/agent-upgrade.ts';
+import type { Binding } from '../model/binding.ts';
+import { ControlError, type ControlErrorReason, refuseIfRetired } from '../model/control-error.ts';
+import type { UpdateRequest } from '../model/event.ts';
+import { failedUpdateOf } from '../model/failed-update.ts';
+import type { HostEvent, ProvisionedEvent, SightedNode } from '../model/node-event.ts';
+import type { NodeRecord, RecordedUpdate } from '../model/node-record.ts';
+import { installedRun, isOpen } from '../model/node-record.ts';
+import type { CancelCause } from '../model/outcome.ts';
+import type { RenewalSite } from '../model/renewal-cause.ts';
+import { rolloutCaller } from '../model/rollout-caller.ts';
+import { fellBack, upgradeReported } from '../state/records/apply-agent-upgrade.ts';
+import { checkedIn } from '../state/records/apply-update-event.ts';
+import type { NodeRecords } from '../state/records/node-records.ts';
+import type { Acknowledger } from './acknowledger.ts';
+import type { InstallationTracker } from './installations/tracker.ts';
+import { attributeToOutage } from './outage.ts';
+import { nextRenewal } from './renewals/next-renewal.ts';
+import { RenewalPacer } from './renewals/renewal-pacer.ts';
+import type { UpdateWorkerOptions } from './update-worker.ts';
+import { UpdateWorker } from './update-worker.ts';
 
 export interface UpdaterOptions extends Omit<UpdateWorkerOptions, 'recordOf' | 'slots'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'flushBriefly' | 'size'>;

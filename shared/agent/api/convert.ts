@@ -8,22 +8,22 @@ import {
   type IdentifyResponse,
   RunStage,
   type SecretUse as WireSecretUse,
-} from '../../gen/slipway/node/v1/node.js';
+} from '../../gen/slipway/node/v1/node.ts';
 import {
   fromWireCredentialList,
   toWireInstallation,
   toWireServiceProblems,
-} from '../../grpc/installation.js';
-import { fromDuration, toTimestamp } from '../../grpc/time.js';
-import type { WithServiceProblems } from '../../model/installation.js';
-import { fitsSecretLimits, type SecretUse } from '../../model/node-files.js';
-import { configurationDigest } from '../../trust/digest.js';
-import { Secret } from '../../trust/secret.js';
-import type { Configuration } from '../core/configuration.js';
-import { fixedFeatures, type Inventory } from '../core/inventory.js';
-import type { CsrSubject } from '../core/own-keys.js';
-import type { AgentInfo } from '../core/replies.js';
-import type { RunRecord } from '../state/node-state.js';
+} from '../../grpc/installation.ts';
+import { fromDuration, toTimestamp } from '../../grpc/time.ts';
+import type { WithServiceProblems } from '../../model/installation.ts';
+import { fitsSecretLimits, type SecretUse } from '../../model/node-files.ts';
+import { configurationDigest } from '../../trust/digest.ts';
+import { Secret } from '../../trust/secret.ts';
+import type { Configuration } from '../core/configuration.ts';
+import { fixedFeatures, type Inventory } from '../core/inventory.ts';
+import type { CsrSubject } from '../core/own-keys.ts';
+import type { AgentInfo } from '../core/replies.ts';
+import type { RunRecord } from '../state/node-state.ts';
 
 export function toConfiguration(request: ConfigureRequest): Configuration {
   return {

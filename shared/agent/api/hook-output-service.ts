@@ -1,18 +1,18 @@
 // Implements HookOutputService, through which the site of a managed node fetches withheld hook output.
 
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../errors.js';
+import { messageOf } from '../../errors.ts';
 import {
   type HookOutputServiceServer,
   HookOutputServiceService,
-} from '../../gen/slipway/node/v1/hook_output.js';
-import { RpcError } from '../../grpc/errors.js';
-import { readNodeMetadata } from '../../grpc/node-metadata.js';
-import { type CallContext, unary } from '../../grpc/server/handler.js';
-import type { ServedService } from '../../grpc/server/server.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { ServedAgent } from '../core/agent.js';
-import { nodeDownError, toRpcError } from './refusals.js';
+} from '../../gen/slipway/node/v1/hook_output.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { readNodeMetadata } from '../../grpc/node-metadata.ts';
+import { type CallContext, unary } from '../../grpc/server/handler.ts';
+import type { ServedService } from '../../grpc/server/server.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { ServedAgent } from '../core/agent.ts';
+import { nodeDownError, toRpcError } from './refusals.ts';
 
 export interface HookOutputServiceOptions {
   /** Returns the agent that a call is for, or undefined between boots and during activation. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { RefusedError } from '../core/refusal.js';
-import { toRpcError } from './refusals.js';
+import { RefusedError } from '../core/refusal.ts';
+import { toRpcError } from './refusals.ts';
 
 test('an invalid proof is not blamed on the connection, to which a proof is not bound', () => {
   const message = String(toRpcError(new RefusedError({ reason: 'PROOF_INVALID' })));

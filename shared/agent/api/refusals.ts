@@ -1,14 +1,14 @@
 // Maps the agent's errors to gRPC statuses.
 
 import { status } from '@grpc/grpc-js';
-import { invalidRequest, RpcError } from '../../grpc/errors.js';
+import { invalidRequest, RpcError } from '../../grpc/errors.ts';
 import {
   AgentStoppedError,
   type Refusal,
   RefusedError,
   UnsupportedError,
   UpgradeError,
-} from '../core/refusal.js';
+} from '../core/refusal.ts';
 
 /** Returns the RpcError for an expected error. Returns any other error unchanged. */
 export function toRpcError(error: unknown): unknown {

@@ -3,17 +3,17 @@
 import {
   type AgentReleaseServiceServer,
   AgentReleaseServiceService,
-} from '../../gen/slipway/node/v1/agent_release.js';
-import { readNodeMetadata } from '../../grpc/node-metadata.js';
-import { type CallContext, unary } from '../../grpc/server/handler.js';
-import type { ServedService } from '../../grpc/server/server.js';
-import { tryParseJson } from '../../json.js';
-import type { DownloadProgress } from '../../model/agent-upgrade.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { ServedAgent } from '../core/agent.js';
-import { RefusedError, UnsupportedError } from '../core/refusal.js';
-import { type AgentRelease, releaseSchema } from '../state/managed-settings.js';
-import { nodeDownError, toRpcError } from './refusals.js';
+} from '../../gen/slipway/node/v1/agent_release.ts';
+import { readNodeMetadata } from '../../grpc/node-metadata.ts';
+import { type CallContext, unary } from '../../grpc/server/handler.ts';
+import type { ServedService } from '../../grpc/server/server.ts';
+import { tryParseJson } from '../../json.ts';
+import type { DownloadProgress } from '../../model/agent-upgrade.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { ServedAgent } from '../core/agent.ts';
+import { RefusedError, UnsupportedError } from '../core/refusal.ts';
+import { type AgentRelease, releaseSchema } from '../state/managed-settings.ts';
+import { nodeDownError, toRpcError } from './refusals.ts';
 
 export interface ReleaseDownloads {
   /**

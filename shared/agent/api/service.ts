@@ -1,15 +1,15 @@
 // Implements NodeAgentService: converts each request, calls the agent and converts the result.
 
-import type { NodeAgentServiceServer } from '../../gen/slipway/node/v1/node.js';
-import { readNodeMetadata } from '../../grpc/node-metadata.js';
-import type { AccessTable } from '../../grpc/server/access.js';
-import { type CallContext, unary } from '../../grpc/server/handler.js';
-import { fromDuration, toDuration } from '../../grpc/time.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { ServedAgent } from '../core/agent.js';
-import type { Call } from '../core/call.js';
-import { fromAgentInfo, fromInventory, fromRunRecord, toConfiguration, toSubject } from './convert.js';
-import { toRpcError } from './refusals.js';
+import type { NodeAgentServiceServer } from '../../gen/slipway/node/v1/node.ts';
+import { readNodeMetadata } from '../../grpc/node-metadata.ts';
+import type { AccessTable } from '../../grpc/server/access.ts';
+import { type CallContext, unary } from '../../grpc/server/handler.ts';
+import { fromDuration, toDuration } from '../../grpc/time.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { ServedAgent } from '../core/agent.ts';
+import type { Call } from '../core/call.ts';
+import { fromAgentInfo, fromInventory, fromRunRecord, toConfiguration, toSubject } from './convert.ts';
+import { toRpcError } from './refusals.ts';
 
 export const servedRpcs = [
   'Identify',

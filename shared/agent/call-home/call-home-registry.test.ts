@@ -1,12 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RpcError } from '../../grpc/errors.js';
-import { newBootId, parseIdentity } from '../../model/identity.js';
-import type { Report } from '../reports/report.js';
-import type { CallHomeClient } from './call-home-client.js';
-import { CallHomeRegistry } from './call-home-registry.js';
-import type { DiscoveryStream, DiscoveryStreamOptions } from './discovery-stream.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { newBootId, parseIdentity } from '../../model/identity.ts';
+import type { Report } from '../reports/report.ts';
+import type { CallHomeClient } from './call-home-client.ts';
+import { CallHomeRegistry } from './call-home-registry.ts';
+import type { DiscoveryStream, DiscoveryStreamOptions } from './discovery-stream.ts';
 
 const checkIn = { updateRunId: undefined, renewalDue: false, routine: true, trustedCas: [], caStatement: 0 };
 const hourMs = 3_600_000;

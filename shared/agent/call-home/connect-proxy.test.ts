@@ -2,9 +2,9 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import { type AddressInfo, connect } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { systemClock } from '../../async/clock.js';
-import { AddressError } from '../../net/addresses.js';
-import { connectThrough, parseProxyUrl } from './connect-proxy.js';
+import { systemClock } from '../../async/clock.ts';
+import { AddressError } from '../../net/addresses.ts';
+import { connectThrough, parseProxyUrl } from './connect-proxy.ts';
 
 test.for([
   ['http://proxy.example.net:3128', 'proxy.example.net:3128', undefined],

@@ -2,11 +2,11 @@
 
 import { type IncomingHttpHeaders, request } from 'node:http';
 import type { Socket } from 'node:net';
-import type { Clock } from '../../async/clock.js';
-import { messageOf } from '../../errors.js';
-import { withUserAgent } from '../../http/request.js';
-import { AddressError, parseHostPort } from '../../net/addresses.js';
-import { Secret } from '../../trust/secret.js';
+import type { Clock } from '../../async/clock.ts';
+import { messageOf } from '../../errors.ts';
+import { withUserAgent } from '../../http/request.ts';
+import { AddressError, parseHostPort } from '../../net/addresses.ts';
+import { Secret } from '../../trust/secret.ts';
 
 export interface HttpProxy {
   /** host:port. */

@@ -1,15 +1,15 @@
 import { EventEmitter } from 'node:events';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
 import {
   type CallHomeRequest,
   type CallHomeResponse,
   FrameType,
   Hello,
-} from '../../gen/slipway/discovery/v1/call_home.js';
-import { frameOf } from '../../tunnel/protocol.js';
-import { DiscoveryStream } from './discovery-stream.js';
+} from '../../gen/slipway/discovery/v1/call_home.ts';
+import { frameOf } from '../../tunnel/protocol.ts';
+import { DiscoveryStream } from './discovery-stream.ts';
 
 test('stops echoing heartbeats when its boot ends, although a tunnel keeps the stream open', async () => {
   const clock = new FakeClock();

@@ -1,6 +1,6 @@
 // Decides whether a report would only show that its node is alive, so that a keepalive can replace it.
 
-import type { Report } from '../reports/report.js';
+import type { Report } from '../reports/report.ts';
 
 /** The last report on a held stream, and discovery's answer. */
 export interface AcceptedReport {

@@ -1,15 +1,15 @@
 // Admission control for one boot: runs the caller checks, and tracks the site lock and the pending stop.
 
-import type { Clock } from '../../async/clock.js';
-import { type BootId, type Identity, parseRunId, type RunId } from '../../model/identity.js';
-import { verifyProof } from '../../trust/proof.js';
-import type { Secret } from '../../trust/secret.js';
-import type { NodeState } from '../state/node-state.js';
-import type { Caller, PendingStop, Rpc } from './call.js';
-import { checkAdmission } from './checks.js';
-import type { BootEnrolment } from './enrolment.js';
-import { AgentStoppedError, RefusedError } from './refusal.js';
-import { SiteLock } from './site-lock.js';
+import type { Clock } from '../../async/clock.ts';
+import { type BootId, type Identity, parseRunId, type RunId } from '../../model/identity.ts';
+import { verifyProof } from '../../trust/proof.ts';
+import type { Secret } from '../../trust/secret.ts';
+import type { NodeState } from '../state/node-state.ts';
+import type { Caller, PendingStop, Rpc } from './call.ts';
+import { checkAdmission } from './checks.ts';
+import type { BootEnrolment } from './enrolment.ts';
+import { AgentStoppedError, RefusedError } from './refusal.ts';
+import { SiteLock } from './site-lock.ts';
 
 export interface AdmissionOptions {
   readonly identity: Identity;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import type { NodeFile } from '../../model/node-files.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import type { NodeFile } from '../../model/node-files.ts';
 
 function file(path: string, content = path): NodeFile {
   return { path, content: Buffer.from(content), mode: undefined, owner: '', group: '' };

@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import { verifyChallenge } from '../../trust/challenge.js';
-import { proof } from '../../trust/proof.js';
-import { Secret } from '../../trust/secret.js';
-import { UnsupportedError } from './refusal.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import { verifyChallenge } from '../../trust/challenge.ts';
+import { proof } from '../../trust/proof.ts';
+import { Secret } from '../../trust/secret.ts';
+import { UnsupportedError } from './refusal.ts';
 
 let harness: AgentHarness;
 

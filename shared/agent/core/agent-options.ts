@@ -1,14 +1,14 @@
 // Defines the settings and dependencies of an agent.
 
-import type { Random } from '../../async/random.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { Secret } from '../../trust/secret.js';
-import type { NodeStore } from '../state/node-store.js';
-import type { AdmissionOptions } from './admission.js';
-import type { PendingStop } from './call.js';
-import type { InstallationWatch } from './installation-watch.js';
-import type { NewCsr } from './own-keys.js';
-import type { Platform } from './platform.js';
+import type { Random } from '../../async/random.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { Secret } from '../../trust/secret.ts';
+import type { NodeStore } from '../state/node-store.ts';
+import type { AdmissionOptions } from './admission.ts';
+import type { PendingStop } from './call.ts';
+import type { InstallationWatch } from './installation-watch.ts';
+import type { NewCsr } from './own-keys.ts';
+import type { Platform } from './platform.ts';
 
 export interface AgentOptions extends AdmissionOptions {
   /** The version to report if the node has never been upgraded. */

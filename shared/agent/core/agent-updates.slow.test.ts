@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { boundCall, deliver, quickCsr, withNewCredentials } from '../../../test/support/agent-updates.js';
-import { PowerLossError } from '../../../test/support/fakes/crashing-files.js';
-import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import { NodeKey } from '../state/node-key.js';
-import type { Configuration } from './configuration.js';
-import { BootEnrolment } from './enrolment.js';
-import type { CsrWithKey, NewCsr } from './own-keys.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { boundCall, deliver, quickCsr, withNewCredentials } from '../../../test/support/agent-updates.ts';
+import { PowerLossError } from '../../../test/support/fakes/crashing-files.ts';
+import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import { NodeKey } from '../state/node-key.ts';
+import type { Configuration } from './configuration.ts';
+import { BootEnrolment } from './enrolment.ts';
+import type { CsrWithKey, NewCsr } from './own-keys.ts';
 
 const file = (path: string, text: string) => ({
   ...{ path, mode: undefined, owner: '', group: '' },

@@ -1,14 +1,14 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { PowerLossError } from '../../../test/support/fakes/crashing-files.js';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
+import { PowerLossError } from '../../../test/support/fakes/crashing-files.ts';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
 import {
   AgentHarness,
   configuration,
   type Run,
   reasonOf,
-} from '../../../test/support/harnesses/agent-harness.js';
-import type { Agent } from './agent.js';
-import { AgentStoppedError, UnsupportedError } from './refusal.js';
+} from '../../../test/support/harnesses/agent-harness.ts';
+import type { Agent } from './agent.ts';
+import { AgentStoppedError, UnsupportedError } from './refusal.ts';
 
 const release = { repository: 'https://releases.example.net', version: '2.0' };
 

@@ -1,8 +1,8 @@
 import { beforeEach, describe, expect, test } from 'vitest';
-import { settle } from '../../../test/support/fakes/fake-clock.js';
-import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import { newRunId, type RunId } from '../../model/identity.js';
-import { proof } from '../../trust/proof.js';
+import { settle } from '../../../test/support/fakes/fake-clock.ts';
+import { AgentHarness, configuration, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import { newRunId, type RunId } from '../../model/identity.ts';
+import { proof } from '../../trust/proof.ts';
 
 let harness: AgentHarness;
 

@@ -2,35 +2,35 @@
 // store.
 
 import { join } from 'node:path';
-import { raceAbort } from '../../async/clock.js';
-import type { RunId } from '../../model/identity.js';
-import type { WithServiceProblems } from '../../model/installation.js';
-import { signChallenge } from '../../trust/challenge.js';
-import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.js';
-import { credentialFilesOf, hostKeyNameOf } from '../state/credential-files.js';
-import { keyFilesOf } from '../state/key-files.js';
-import { certificateName, csrFile, csrKeyFile, serverTokenFile, sslFolder } from '../state/layout.js';
+import { raceAbort } from '../../async/clock.ts';
+import type { RunId } from '../../model/identity.ts';
+import type { WithServiceProblems } from '../../model/installation.ts';
+import { signChallenge } from '../../trust/challenge.ts';
+import { newX25519Pair, type X25519Pair } from '../../trust/key-transfer.ts';
+import { credentialFilesOf, hostKeyNameOf } from '../state/credential-files.ts';
+import { keyFilesOf } from '../state/key-files.ts';
+import { certificateName, csrFile, csrKeyFile, serverTokenFile, sslFolder } from '../state/layout.ts';
 import {
   findRun,
   type NodeState,
   type RunRecord,
   withdrawConfiguration,
   withStage,
-} from '../state/node-state.js';
-import { Admission } from './admission.js';
-import type { AgentOptions } from './agent-options.js';
-import type { Call, Caller, StopRpc } from './call.js';
-import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate-keys.js';
-import type { Configuration } from './configuration.js';
-import { ConfigurationCommitter } from './configuration-committer.js';
-import type { Inventory } from './inventory.js';
-import { digestOfFacts, digestWithSettings } from './inventory.js';
-import { type CommitGuard, MutationLock } from './mutation-lock.js';
-import { type CsrSubject, newEd25519Key } from './own-keys.js';
-import { AgentStoppedError, UnsupportedError } from './refusal.js';
-import type { Release } from './release.js';
-import type { AgentInfo, Csr, SignedPublicKey, TokenAndKey } from './replies.js';
-import { Upgrader } from './upgrader.js';
+} from '../state/node-state.ts';
+import { Admission } from './admission.ts';
+import type { AgentOptions } from './agent-options.ts';
+import type { Call, Caller, StopRpc } from './call.ts';
+import { CertificateKeys, type PublicKeys, type WantedKeys } from './certificate-keys.ts';
+import type { Configuration } from './configuration.ts';
+import { ConfigurationCommitter } from './configuration-committer.ts';
+import type { Inventory } from './inventory.ts';
+import { digestOfFacts, digestWithSettings } from './inventory.ts';
+import { type CommitGuard, MutationLock } from './mutation-lock.ts';
+import { type CsrSubject, newEd25519Key } from './own-keys.ts';
+import { AgentStoppedError, UnsupportedError } from './refusal.ts';
+import type { Release } from './release.ts';
+import type { AgentInfo, Csr, SignedPublicKey, TokenAndKey } from './replies.ts';
+import { Upgrader } from './upgrader.ts';
 
 /**
  * The delay before the agent stops after Shutdown, Reprovision or an upgrade, so that the reply can be sent.

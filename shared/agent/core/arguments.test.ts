@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { AgentHarness } from '../../../test/support/harnesses/agent-harness.js';
-import { checkConfiguration, checkNonce, checkSplay, checkSubject, readSettings } from './arguments.js';
-import { type Configuration, filesOf } from './configuration.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { AgentHarness } from '../../../test/support/harnesses/agent-harness.ts';
+import { checkConfiguration, checkNonce, checkSplay, checkSubject, readSettings } from './arguments.ts';
+import { type Configuration, filesOf } from './configuration.ts';
 
 const configuration = agentConfiguration();
 const { platform } = new AgentHarness();

@@ -1,17 +1,17 @@
 // Validates RPC arguments. Returns all violations at once, each with the name of its request field.
 // Descriptions may contain setting keys and file names, but never values.
 
-import { tryParseJson } from '../../json.js';
-import { checkNodeFiles } from '../../model/node-files.js';
-import { tryParseCertificate } from '../../tls/certificate-chain.js';
-import { isLowOrder } from '../../trust/low-order.js';
-import { publicKeyOfToken } from '../state/keys.js';
-import { parseManagedSettings } from '../state/managed-settings.js';
-import type { Settings } from '../state/settings.js';
-import { type Configuration, tlsKeysOf } from './configuration.js';
-import type { CsrSubject } from './own-keys.js';
-import type { Platform } from './platform.js';
-import type { Violation } from './refusal.js';
+import { tryParseJson } from '../../json.ts';
+import { checkNodeFiles } from '../../model/node-files.ts';
+import { tryParseCertificate } from '../../tls/certificate-chain.ts';
+import { isLowOrder } from '../../trust/low-order.ts';
+import { publicKeyOfToken } from '../state/keys.ts';
+import { parseManagedSettings } from '../state/managed-settings.ts';
+import type { Settings } from '../state/settings.ts';
+import { type Configuration, tlsKeysOf } from './configuration.ts';
+import type { CsrSubject } from './own-keys.ts';
+import type { Platform } from './platform.ts';
+import type { Violation } from './refusal.ts';
 
 const maxSplayMs = 3_600_000;
 const reconnectLimitsMs = { min: 1_000, max: 3_600_000 };

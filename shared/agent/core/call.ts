@@ -1,10 +1,10 @@
 // Domain types for a call to the agent: the RPC, the caller and the arguments.
 
-import type { ReceivedNodeMetadata } from '../../grpc/node-metadata.js';
-import type { RunId } from '../../model/identity.js';
-import type { Configuration } from './configuration.js';
-import type { CsrSubject } from './own-keys.js';
-import type { Release } from './release.js';
+import type { ReceivedNodeMetadata } from '../../grpc/node-metadata.ts';
+import type { RunId } from '../../model/identity.ts';
+import type { Configuration } from './configuration.ts';
+import type { CsrSubject } from './own-keys.ts';
+import type { Release } from './release.ts';
 
 /** The RPCs that go through admission: all except Identify. */
 export type Rpc =

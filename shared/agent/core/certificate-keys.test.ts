@@ -1,9 +1,9 @@
 import { createPublicKey } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { type Identity, newRunId } from '../../model/identity.js';
-import { CertificateKeys } from './certificate-keys.js';
-import { type CsrWithKey, newCsr } from './own-keys.js';
-import type { Platform } from './platform.js';
+import { type Identity, newRunId } from '../../model/identity.ts';
+import { CertificateKeys } from './certificate-keys.ts';
+import { type CsrWithKey, newCsr } from './own-keys.ts';
+import type { Platform } from './platform.ts';
 
 test('keeps one key per run, and installs only the latest', async () => {
   const generated: CsrWithKey[] = [];

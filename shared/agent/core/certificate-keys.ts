@@ -1,11 +1,11 @@
 // Provides the keys that the provisioner certifies: new TLS keys, and the machine's SSH host key.
 
-import type { RunId } from '../../model/identity.js';
-import { maxNamedCertificates } from '../../model/installation.js';
-import type { NodeFile } from '../../model/node-files.js';
-import type { AgentOptions } from './agent-options.js';
-import type { CsrWithKey } from './own-keys.js';
-import { RefusedError } from './refusal.js';
+import type { RunId } from '../../model/identity.ts';
+import { maxNamedCertificates } from '../../model/installation.ts';
+import type { NodeFile } from '../../model/node-files.ts';
+import type { AgentOptions } from './agent-options.ts';
+import type { CsrWithKey } from './own-keys.ts';
+import { RefusedError } from './refusal.ts';
 
 export interface WantedKeys {
   readonly tls: boolean;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { AgentHarness } from '../../../test/support/harnesses/agent-harness.js';
-import { newBootId, newRunId, parseIdentity } from '../../model/identity.js';
-import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.js';
-import { type AdmissionContext, checkAdmission, checkRequest } from './checks.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { AgentHarness } from '../../../test/support/harnesses/agent-harness.ts';
+import { newBootId, newRunId, parseIdentity } from '../../model/identity.ts';
+import type { Arguments, Caller, PendingStop, Rpc, StopRpc } from './call.ts';
+import { type AdmissionContext, checkAdmission, checkRequest } from './checks.ts';
 
 const identity = parseIdentity('web-1.example.net') ?? '';
 const bootId = newBootId();

@@ -1,12 +1,12 @@
 // The ordered checks that an agent applies to a call. The admission checks run first. A caller that passes
 // them acquires the site lock, even if the argument checks then refuse its request.
 
-import { parseIdentity, parseRunId } from '../../model/identity.js';
-import { checkConfiguration, checkNonce, checkSplay, checkSubject } from './arguments.js';
-import type { Arguments, Caller, LockHolder, PendingStop, Rpc } from './call.js';
-import type { Platform } from './platform.js';
-import type { Refusal, Violation } from './refusal.js';
-import { checkRelease } from './release.js';
+import { parseIdentity, parseRunId } from '../../model/identity.ts';
+import { checkConfiguration, checkNonce, checkSplay, checkSubject } from './arguments.ts';
+import type { Arguments, Caller, LockHolder, PendingStop, Rpc } from './call.ts';
+import type { Platform } from './platform.ts';
+import type { Refusal, Violation } from './refusal.ts';
+import { checkRelease } from './release.ts';
 
 /** The node state that the admission checks read. */
 export interface AdmissionContext {

@@ -2,17 +2,17 @@
 
 import { createHash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import type { RunId } from '../../model/identity.js';
-import type { NodeFile } from '../../model/node-files.js';
-import type { X25519Pair } from '../../trust/key-transfer.js';
-import type { Validity } from '../state/credential-times.js';
-import { planRenewal, validityOf } from '../state/credential-times.js';
-import type { FileContent } from '../state/files.js';
-import { keyFilesOf, type OwnKeys } from '../state/key-files.js';
-import { grantsOfToken } from '../state/keys.js';
-import { rememberSecrets } from '../state/known-secrets.js';
-import { managedSettingsSchema } from '../state/managed-settings.js';
-import type { CredentialFile } from '../state/node-state.js';
+import type { RunId } from '../../model/identity.ts';
+import type { NodeFile } from '../../model/node-files.ts';
+import type { X25519Pair } from '../../trust/key-transfer.ts';
+import type { Validity } from '../state/credential-times.ts';
+import { planRenewal, validityOf } from '../state/credential-times.ts';
+import type { FileContent } from '../state/files.ts';
+import { keyFilesOf, type OwnKeys } from '../state/key-files.ts';
+import { grantsOfToken } from '../state/keys.ts';
+import { rememberSecrets } from '../state/known-secrets.ts';
+import { managedSettingsSchema } from '../state/managed-settings.ts';
+import type { CredentialFile } from '../state/node-state.ts';
 import {
   adoptConfiguration,
   type CommittedConfiguration,
@@ -23,19 +23,19 @@ import {
   type PendingUpdate,
   pathsOf,
   withStage,
-} from '../state/node-state.js';
-import type { Staged } from '../state/node-store.js';
-import { enablesProvisioning } from '../state/settings.js';
-import { commitUpdate } from '../state/update.js';
-import type { Admission } from './admission.js';
-import type { AgentOptions } from './agent-options.js';
-import { readSettings } from './arguments.js';
-import type { CertificateKeys } from './certificate-keys.js';
-import { type Configuration, filesOf, tlsKeysOf, type ValidatedConfiguration } from './configuration.js';
-import { readKeptFiles, secretPaths, sentCredentials, stayingCredentials } from './configured-credentials.js';
-import { matchNodeKeys } from './key-match.js';
-import type { CommitGuard, MutationLock } from './mutation-lock.js';
-import { RefusedError } from './refusal.js';
+} from '../state/node-state.ts';
+import type { Staged } from '../state/node-store.ts';
+import { enablesProvisioning } from '../state/settings.ts';
+import { commitUpdate } from '../state/update.ts';
+import type { Admission } from './admission.ts';
+import type { AgentOptions } from './agent-options.ts';
+import { readSettings } from './arguments.ts';
+import type { CertificateKeys } from './certificate-keys.ts';
+import { type Configuration, filesOf, tlsKeysOf, type ValidatedConfiguration } from './configuration.ts';
+import { readKeptFiles, secretPaths, sentCredentials, stayingCredentials } from './configured-credentials.ts';
+import { matchNodeKeys } from './key-match.ts';
+import type { CommitGuard, MutationLock } from './mutation-lock.ts';
+import { RefusedError } from './refusal.ts';
 
 export interface CommitterOptions
   extends Pick<

@@ -1,11 +1,11 @@
 // The domain type of a Configure request, and its conversion to files.
 
-import type { NodeFile } from '../../model/node-files.js';
-import type { Payload } from '../../model/payload.js';
-import type { FileContent } from '../state/files.js';
-import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.js';
-import type { ManagedSettings } from '../state/managed-settings.js';
-import { formatSettings, type Settings } from '../state/settings.js';
+import type { NodeFile } from '../../model/node-files.ts';
+import type { Payload } from '../../model/payload.ts';
+import type { FileContent } from '../state/files.ts';
+import { caName, certificateName, privateKeyName, serverTokenFile, settingsFile } from '../state/layout.ts';
+import type { ManagedSettings } from '../state/managed-settings.ts';
+import { formatSettings, type Settings } from '../state/settings.ts';
 
 export interface Configuration extends Payload {
   /** Hex SHA-256 of the request's fields, as computed by `configurationDigest`. */

@@ -2,13 +2,13 @@
 
 import { hash } from 'node:crypto';
 import { basename } from 'node:path';
-import { credentialFilesOf, inferCredentialFiles, pathsOfCredential } from '../state/credential-files.js';
-import type { FileContent } from '../state/files.js';
-import { privateKeyName, settingsFile } from '../state/layout.js';
-import type { CommittedConfiguration, CredentialFile } from '../state/node-state.js';
-import { type Configuration, tlsKeysOf } from './configuration.js';
-import type { Platform } from './platform.js';
-import { RefusedError } from './refusal.js';
+import { credentialFilesOf, inferCredentialFiles, pathsOfCredential } from '../state/credential-files.ts';
+import type { FileContent } from '../state/files.ts';
+import { privateKeyName, settingsFile } from '../state/layout.ts';
+import type { CommittedConfiguration, CredentialFile } from '../state/node-state.ts';
+import { type Configuration, tlsKeysOf } from './configuration.ts';
+import type { Platform } from './platform.ts';
+import { RefusedError } from './refusal.ts';
 
 /**
  * Returns the delivered credentials with their installed paths, or undefined if the provisioner lists none.

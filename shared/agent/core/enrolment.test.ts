@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.js';
-import { proof } from '../../trust/proof.js';
-import { Secret } from '../../trust/secret.js';
-import { type CaPins, NodeKey } from '../state/node-key.js';
-import type { Caller } from './call.js';
-import { BootEnrolment } from './enrolment.js';
+import { AgentHarness, reasonOf } from '../../../test/support/harnesses/agent-harness.ts';
+import { proof } from '../../trust/proof.ts';
+import { Secret } from '../../trust/secret.ts';
+import { type CaPins, NodeKey } from '../state/node-key.ts';
+import type { Caller } from './call.ts';
+import { BootEnrolment } from './enrolment.ts';
 
 const secret = 's3cret';
 const siteCa = { caSha256: 'a'.repeat(64), caKeySha256: '' };

@@ -1,8 +1,8 @@
 // Tracks the enrolment of one boot: which site may call the node without a proof.
 
-import type { NodeKeyProof } from '../../trust/node-key.js';
-import type { CaPins, Enrolment, NodeKey } from '../state/node-key.js';
-import type { Caller } from './call.js';
+import type { NodeKeyProof } from '../../trust/node-key.ts';
+import type { CaPins, Enrolment, NodeKey } from '../state/node-key.ts';
+import type { Caller } from './call.ts';
 
 export class BootEnrolment {
   /** Shows that this boot belongs to the node key. */

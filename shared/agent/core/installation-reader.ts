@@ -1,11 +1,11 @@
 // Describes a node's installation from the files on its disk.
 
 import { dirname } from 'node:path';
-import { type Credential, type Installation, maxModifiedPaths } from '../../model/installation.js';
-import { credentialFilesOf, hostKeyNameOf, pathsOfCredential } from '../state/credential-files.js';
-import { type CommittedConfiguration, type CredentialFile, configurationIdOf } from '../state/node-state.js';
-import { parseCredential } from '../state/parse-credential.js';
-import type { Platform } from './platform.js';
+import { type Credential, type Installation, maxModifiedPaths } from '../../model/installation.ts';
+import { credentialFilesOf, hostKeyNameOf, pathsOfCredential } from '../state/credential-files.ts';
+import { type CommittedConfiguration, type CredentialFile, configurationIdOf } from '../state/node-state.ts';
+import { parseCredential } from '../state/parse-credential.ts';
+import type { Platform } from './platform.ts';
 
 type Disk = Pick<
   Platform,

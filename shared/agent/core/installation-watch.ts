@@ -1,15 +1,15 @@
 // Polls the installed files and the facts of a configured boot, and signals when its check-in has changed.
 
 import { hash } from 'node:crypto';
-import type { Clock, Timer } from '../../async/clock.js';
-import { Semaphore } from '../../async/semaphore.js';
-import type { CheckIn } from '../../model/check-in.js';
-import { describeCredential, type Installation, isBroken } from '../../model/installation.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { CommittedConfiguration } from '../state/node-state.js';
-import { InstallationReader } from './installation-reader.js';
-import { digestWithSettings } from './inventory.js';
-import type { Platform } from './platform.js';
+import type { Clock, Timer } from '../../async/clock.ts';
+import { Semaphore } from '../../async/semaphore.ts';
+import type { CheckIn } from '../../model/check-in.ts';
+import { describeCredential, type Installation, isBroken } from '../../model/installation.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { CommittedConfiguration } from '../state/node-state.ts';
+import { InstallationReader } from './installation-reader.ts';
+import { digestWithSettings } from './inventory.ts';
+import type { Platform } from './platform.ts';
 
 export interface InstallationWatchOptions {
   readonly configuration: CommittedConfiguration;

@@ -1,8 +1,8 @@
 // Defines the inventory that GetInventory returns.
 
 import { hash } from 'node:crypto';
-import type { FileRules } from '../../model/file-rules.js';
-import type { Installation } from '../../model/installation.js';
+import type { FileRules } from '../../model/file-rules.ts';
+import type { Installation } from '../../model/installation.ts';
 
 /** The part of the inventory that the platform provides. */
 export interface Facts {

@@ -1,11 +1,11 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { agentConfiguration } from '../../../test/support/agent-configurations.js';
-import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
-import { encryptKey, newX25519Pair, sharedSecret } from '../../trust/key-transfer.js';
-import { Secret } from '../../trust/secret.js';
-import { type KeyMatch, matchNodeKeys, type NodeKeys } from './key-match.js';
-import { newEd25519Key } from './own-keys.js';
+import { agentConfiguration } from '../../../test/support/agent-configurations.ts';
+import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.ts';
+import { encryptKey, newX25519Pair, sharedSecret } from '../../trust/key-transfer.ts';
+import { Secret } from '../../trust/secret.ts';
+import { type KeyMatch, matchNodeKeys, type NodeKeys } from './key-match.ts';
+import { newEd25519Key } from './own-keys.ts';
 
 let own: TestCertificate;
 let other: TestCertificate;

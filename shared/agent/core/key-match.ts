@@ -1,13 +1,13 @@
 // Verifies that a configuration was created for the node's current keys, and decrypts its private key.
 
-import { tryParseCertificate } from '../../tls/certificate-chain.js';
-import { decryptKey, sharedSecret, type X25519Pair } from '../../trust/key-transfer.js';
-import { TrustError } from '../../trust/trust-error.js';
-import type { OwnKeys } from '../state/key-files.js';
-import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../state/keys.js';
-import { sslFolder } from '../state/layout.js';
-import type { Configuration } from './configuration.js';
-import type { Refusal } from './refusal.js';
+import { tryParseCertificate } from '../../tls/certificate-chain.ts';
+import { decryptKey, sharedSecret, type X25519Pair } from '../../trust/key-transfer.ts';
+import { TrustError } from '../../trust/trust-error.ts';
+import type { OwnKeys } from '../state/key-files.ts';
+import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../state/keys.ts';
+import { sslFolder } from '../state/layout.ts';
+import type { Configuration } from './configuration.ts';
+import type { Refusal } from './refusal.ts';
 
 export interface NodeKeys extends OwnKeys {
   /** The key pair from the most recent GetJwt of this boot, if there was one. */

@@ -1,15 +1,15 @@
 // Serializes the calls that change a node's state.
 
-import { Semaphore } from '../../async/semaphore.js';
-import type { RunId } from '../../model/identity.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { type NodeState, withStage } from '../state/node-state.js';
-import type { NodeStore } from '../state/node-store.js';
-import type { Admission } from './admission.js';
-import type { AgentOptions } from './agent-options.js';
-import type { Arguments, Call, Caller, Rpc } from './call.js';
-import { checkRequest, type RequestContext } from './checks.js';
-import { RefusedError } from './refusal.js';
+import { Semaphore } from '../../async/semaphore.ts';
+import type { RunId } from '../../model/identity.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { type NodeState, withStage } from '../state/node-state.ts';
+import type { NodeStore } from '../state/node-store.ts';
+import type { Admission } from './admission.ts';
+import type { AgentOptions } from './agent-options.ts';
+import type { Arguments, Call, Caller, Rpc } from './call.ts';
+import { checkRequest, type RequestContext } from './checks.ts';
+import { RefusedError } from './refusal.ts';
 
 /** Called immediately before a commit. Throws to cancel the commit. */
 export type CommitGuard = () => void;

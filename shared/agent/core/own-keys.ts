@@ -8,8 +8,8 @@ import {
   webcrypto,
 } from 'node:crypto';
 import { promisify } from 'node:util';
-import { rawPublicKey, rawSeed } from '../../trust/raw-keys.js';
-import { Name, Pkcs10CertificateRequestGenerator } from '../../trust/x509.js';
+import { rawPublicKey, rawSeed } from '../../trust/raw-keys.ts';
+import { Name, Pkcs10CertificateRequestGenerator } from '../../trust/x509.ts';
 
 export interface Ed25519Key {
   readonly privateKey: KeyObject;

@@ -1,17 +1,17 @@
 // Defines what the agent core needs from the machine it runs on: facts, file placement, activation and
 // upgrades. The real agent and the mock node each implement it.
 
-import type { EarlierAttributes } from '../../model/attribute-resets.js';
-import type { FileOrigins, FileRules } from '../../model/file-rules.js';
-import type { UnstoppedService } from '../../model/installation.js';
-import type { NodeDirectory, NodeFile } from '../../model/node-files.js';
-import type { DirectoryPlan, FileContent } from '../state/files.js';
-import type { OwnKeys } from '../state/key-files.js';
-import type { Architecture, ManagedSettings } from '../state/managed-settings.js';
-import type { CommittedConfiguration } from '../state/node-state.js';
-import type { NodeStore } from '../state/node-store.js';
-import type { Facts } from './inventory.js';
-import type { Release } from './release.js';
+import type { EarlierAttributes } from '../../model/attribute-resets.ts';
+import type { FileOrigins, FileRules } from '../../model/file-rules.ts';
+import type { UnstoppedService } from '../../model/installation.ts';
+import type { NodeDirectory, NodeFile } from '../../model/node-files.ts';
+import type { DirectoryPlan, FileContent } from '../state/files.ts';
+import type { OwnKeys } from '../state/key-files.ts';
+import type { Architecture, ManagedSettings } from '../state/managed-settings.ts';
+import type { CommittedConfiguration } from '../state/node-state.ts';
+import type { NodeStore } from '../state/node-store.ts';
+import type { Facts } from './inventory.ts';
+import type { Release } from './release.ts';
 
 export interface Platform {
   /** Absolute path of the directory that holds server.conf and the keys after activation. */

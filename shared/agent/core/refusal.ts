@@ -1,6 +1,6 @@
 // The errors that an agent raises for a call that it does not execute.
 
-import type { AgentReason } from '../../grpc/reasons.js';
+import type { AgentReason } from '../../grpc/reasons.ts';
 
 /** An invalid request field. */
 export interface Violation {

@@ -1,6 +1,6 @@
 // Defines and validates the release that UpdateRelease requests.
 
-import type { Violation } from './refusal.js';
+import type { Violation } from './refusal.ts';
 
 export interface Release {
   /** The address of the repository to install from. */

@@ -1,10 +1,10 @@
 // Domain types for the agent's replies.
 
-import type { BootId, Identity, RunId } from '../../model/identity.js';
-import type { NodeKeyProof } from '../../trust/node-key.js';
-import type { Secret } from '../../trust/secret.js';
-import type { CsrWithKey } from './own-keys.js';
-import type { Platform } from './platform.js';
+import type { BootId, Identity, RunId } from '../../model/identity.ts';
+import type { NodeKeyProof } from '../../trust/node-key.ts';
+import type { Secret } from '../../trust/secret.ts';
+import type { CsrWithKey } from './own-keys.ts';
+import type { Platform } from './platform.ts';
 
 /** The result of Identify. */
 export interface AgentInfo {

@@ -4,9 +4,9 @@ import {
   configuration,
   type Run,
   reasonOf,
-} from '../../../test/support/harnesses/agent-harness.js';
-import { newRunId } from '../../model/identity.js';
-import type { Agent } from './agent.js';
+} from '../../../test/support/harnesses/agent-harness.ts';
+import { newRunId } from '../../model/identity.ts';
+import type { Agent } from './agent.ts';
 
 let harness: AgentHarness;
 

@@ -1,9 +1,9 @@
 // Tracks the site and run that have locked the node. Uses monotonic time in memory, and wall-clock time on
 // disk so that the next boot can restore the lock.
 
-import type { Clock } from '../../async/clock.js';
-import { type NodeState, type StoredLockHolder, withLockHolder } from '../state/node-state.js';
-import type { LockHolder } from './call.js';
+import type { Clock } from '../../async/clock.ts';
+import { type NodeState, type StoredLockHolder, withLockHolder } from '../state/node-state.ts';
+import type { LockHolder } from './call.ts';
 
 /** How many other sites' fences are kept. */
 const maxFormerSites = 7;

@@ -1,18 +1,18 @@
 // Runs an upgrade. The upgrade is accepted under the mutation lock but runs outside it, so that a retry can
 // join it. It counts as a pending stop from the moment it is accepted, which keeps other runs out.
 
-import type { Clock } from '../../async/clock.js';
-import type { RunId } from '../../model/identity.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { NodeState } from '../state/node-state.js';
-import type { NodeStore } from '../state/node-store.js';
-import { beginUpgrade, completeUpgrade, failUpgrade } from '../state/upgrade.js';
-import type { Admission } from './admission.js';
-import type { PendingStop } from './call.js';
-import type { CommitGuard } from './mutation-lock.js';
-import type { Platform } from './platform.js';
-import { AgentStoppedError, RefusedError } from './refusal.js';
-import type { Release } from './release.js';
+import type { Clock } from '../../async/clock.ts';
+import type { RunId } from '../../model/identity.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { NodeState } from '../state/node-state.ts';
+import type { NodeStore } from '../state/node-store.ts';
+import { beginUpgrade, completeUpgrade, failUpgrade } from '../state/upgrade.ts';
+import type { Admission } from './admission.ts';
+import type { PendingStop } from './call.ts';
+import type { CommitGuard } from './mutation-lock.ts';
+import type { Platform } from './platform.ts';
+import { AgentStoppedError, RefusedError } from './refusal.ts';
+import type { Release } from './release.ts';
 
 export interface UpgraderOptions {
   readonly admission: Admission;

@@ -2,8 +2,8 @@
 // new one. It proves possession of its key, not the node's identity.
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
-import { issueCertificate } from '../../trust/issue-certificate.js';
-import { certificateSha256 } from '../../trust/report-envelope.js';
+import { issueCertificate } from '../../trust/issue-certificate.ts';
+import { certificateSha256 } from '../../trust/report-envelope.ts';
 
 export interface BootCertificate {
   readonly der: Buffer;

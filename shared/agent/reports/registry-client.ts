@@ -2,23 +2,23 @@
 // demand and closes when it has been idle for `lingerMs`.
 
 import { type ChannelCredentials, Metadata } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../async/clock.js';
-import { Semaphore } from '../../async/semaphore.js';
+import type { Clock, Timer } from '../../async/clock.ts';
+import { Semaphore } from '../../async/semaphore.ts';
 import {
   NodeRegistryServiceClient,
   NodeReport,
   type ReportRequest,
   ReportType,
-} from '../../gen/slipway/discovery/v1/registry.js';
-import { callUnary } from '../../grpc/client/call.js';
-import { keepaliveOptions, nodeChannelOptions } from '../../grpc/client/channel.js';
-import { RpcError } from '../../grpc/errors.js';
-import { toWireCheckIn, toWireServiceProblems } from '../../grpc/installation.js';
-import { fromDuration, toTimestamp } from '../../grpc/time.js';
-import { signReport } from '../../trust/report-envelope.js';
-import type { Secret } from '../../trust/secret.js';
-import type { BootCertificate } from './boot-certificate.js';
-import type { Registry, Report } from './report.js';
+} from '../../gen/slipway/discovery/v1/registry.ts';
+import { callUnary } from '../../grpc/client/call.ts';
+import { keepaliveOptions, nodeChannelOptions } from '../../grpc/client/channel.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { toWireCheckIn, toWireServiceProblems } from '../../grpc/installation.ts';
+import { fromDuration, toTimestamp } from '../../grpc/time.ts';
+import { signReport } from '../../trust/report-envelope.ts';
+import type { Secret } from '../../trust/secret.ts';
+import type { BootCertificate } from './boot-certificate.ts';
+import type { Registry, Report } from './report.ts';
 
 /** The credentials with which a boot reports. */
 export interface ReportCredentials {

@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RpcError } from '../../grpc/errors.js';
-import { ReportFailureLog } from './report-failure-log.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { ReportFailureLog } from './report-failure-log.ts';
 
 test('warns about the first failure immediately, then once a minute with a count', async () => {
   const [clock, warnings] = [new FakeClock(), [] as string[]];

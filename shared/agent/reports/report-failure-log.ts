@@ -1,10 +1,10 @@
 // Logs a rate-limited warning when reports to discovery fail.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../async/clock.js';
-import { describeCallFailure } from '../../grpc/client/describe-failure.js';
-import { type RpcError, statusName } from '../../grpc/errors.js';
-import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
+import type { Clock } from '../../async/clock.ts';
+import { describeCallFailure } from '../../grpc/client/describe-failure.ts';
+import { type RpcError, statusName } from '../../grpc/errors.ts';
+import { ThrottledWarning } from '../../telemetry/throttled-warning.ts';
 
 export class ReportFailureLog {
   readonly #warning: ThrottledWarning;

@@ -1,10 +1,10 @@
 // Domain types for the reports that a node sends to discovery.
 
-import type { ActivationFailure } from '../../model/activation-failure.js';
-import type { CheckIn } from '../../model/check-in.js';
-import type { BootId, Identity, RunId } from '../../model/identity.js';
-import type { WithServiceProblems } from '../../model/installation.js';
-import type { NodeKeyProof } from '../../trust/node-key.js';
+import type { ActivationFailure } from '../../model/activation-failure.ts';
+import type { CheckIn } from '../../model/check-in.ts';
+import type { BootId, Identity, RunId } from '../../model/identity.ts';
+import type { WithServiceProblems } from '../../model/installation.ts';
+import type { NodeKeyProof } from '../../trust/node-key.ts';
 
 /** The configuration that a node started with. */
 export interface Provisioned extends WithServiceProblems {

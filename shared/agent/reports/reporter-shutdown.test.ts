@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { beforeEach, describe, expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { FakeRegistry } from '../../../test/support/fakes/fake-registry.js';
-import { RpcError } from '../../grpc/errors.js';
-import { newBootId, parseIdentity } from '../../model/identity.js';
-import { silentLogger } from '../../telemetry/logger.js';
-import { Reporter } from './reporter.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { FakeRegistry } from '../../../test/support/fakes/fake-registry.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { newBootId, parseIdentity } from '../../model/identity.ts';
+import { silentLogger } from '../../telemetry/logger.ts';
+import { Reporter } from './reporter.ts';
 
 const identity = parseIdentity('web-1') ?? fail();
 

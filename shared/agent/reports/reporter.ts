@@ -6,13 +6,13 @@
 // never stops, so that a site that is restored later learns of the problem.
 
 import { status } from '@grpc/grpc-js';
-import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
-import { type Clock, sleep } from '../../async/clock.js';
-import type { Random } from '../../async/random.js';
-import { RpcError } from '../../grpc/errors.js';
-import type { CheckIn } from '../../model/check-in.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { Provisioned, Registry, Report } from './report.js';
+import { type BackoffOptions, backoffMs } from '../../async/backoff.ts';
+import { type Clock, sleep } from '../../async/clock.ts';
+import type { Random } from '../../async/random.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import type { CheckIn } from '../../model/check-in.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { Provisioned, Registry, Report } from './report.ts';
 
 export interface ReporterOptions {
   readonly registry: Registry;

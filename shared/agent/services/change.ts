@@ -10,7 +10,7 @@
 // runs only nginx's hooks.
 
 import { isDeepStrictEqual } from 'node:util';
-import { isWithin } from '../../model/file-rules.js';
+import { isWithin } from '../../model/file-rules.ts';
 
 export const serviceHooks = ['activate', 'check', 'rollback', 'deactivate'] as const;
 export type ServiceHook = (typeof serviceHooks)[number];

@@ -1,11 +1,11 @@
 // Examples of shared and nested directories. test/integration/service-rule.test.ts tests the rule itself.
 
 import { expect, test } from 'vitest';
-import type { Change, Service } from './change.js';
-import { planSteps } from './plan.js';
-import { runPlan } from './run-plan.js';
-import type { HookStep, Plan, StepRecord } from './step.js';
-import { judgeActivation, judgeRollback } from './verdicts.js';
+import type { Change, Service } from './change.ts';
+import { planSteps } from './plan.ts';
+import { runPlan } from './run-plan.ts';
+import type { HookStep, Plan, StepRecord } from './step.ts';
+import { judgeActivation, judgeRollback } from './verdicts.ts';
 
 const service = (name: string, path: string, daemon = name): Service => ({
   name,

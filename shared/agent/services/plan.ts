@@ -8,9 +8,9 @@
 // whose hook then fails. The activation runs cron.deactivate, api.activate and nginx.activate. The rollback runs
 // api.deactivate, nginx.activate and cron.activate, and then the checks of nginx and cron.
 
-import { type Change, hasHook, touchedServices } from './change.js';
-import { type Rollback, rollBack } from './rollback-plan.js';
-import { checkStep, isConfigured, loadStep, type Plan, stopStep } from './step.js';
+import { type Change, hasHook, touchedServices } from './change.ts';
+import { type Rollback, rollBack } from './rollback-plan.ts';
+import { checkStep, isConfigured, loadStep, type Plan, stopStep } from './step.ts';
 
 /** Returns the steps that activate the change, or with `rollback` those that follow the restoring of its files. */
 export function planSteps(change: Change, rollback?: Rollback): Plan {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { regainConnection } from './regain-connection.js';
+import { regainConnection } from './regain-connection.ts';
 
 const names = ['a', 'b', 'c'];
 const suspects = names.map((name) => ({ name, paths: [], commands: {} }));

@@ -4,8 +4,8 @@
 // the connection, as a tunnel does. The plan therefore stops one set of suspects after another. When a probe succeeds,
 // it starts each of them again, and leaves it stopped only if it cuts the node off a second time.
 
-import type { Service } from './change.js';
-import { loadStep, type Plan } from './step.js';
+import type { Service } from './change.ts';
+import { loadStep, type Plan } from './step.ts';
 
 /**
  * Plans nothing but a probe if the node is connected.

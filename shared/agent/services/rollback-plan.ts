@@ -28,9 +28,9 @@ import {
   stopHookOf,
   type TouchedService,
   touchedServices,
-} from './change.js';
-import { isConnected, regainConnection } from './regain-connection.js';
-import { mayHaveSideEffect } from './side-effects.js';
+} from './change.ts';
+import { isConnected, regainConnection } from './regain-connection.ts';
+import { mayHaveSideEffect } from './side-effects.ts';
 import {
   checkStep,
   type HookResult,
@@ -41,7 +41,7 @@ import {
   type Plan,
   type StepRecord,
   stopStep,
-} from './step.js';
+} from './step.ts';
 
 /** How far an activation had come when it failed. */
 export interface Rollback {

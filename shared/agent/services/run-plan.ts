@@ -3,8 +3,8 @@
 // A hook is recorded before it starts, so that it runs at most once, even if it reboots the machine. Checks are not
 // recorded, because their results do not outlast a reboot.
 
-import { nodeHooksName } from '../../model/installation.js';
-import type { HookResult, HookStep, Plan, Result, Step, StepRecord } from './step.js';
+import { nodeHooksName } from '../../model/installation.ts';
+import type { HookResult, HookStep, Plan, Result, Step, StepRecord } from './step.ts';
 
 /** Performs the steps on a real or a simulated machine. */
 export interface StepRunner {

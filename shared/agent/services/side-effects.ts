@@ -7,8 +7,8 @@
 // For example, `systemctl restart db` also restarts app.service, which requires it. The hook explains db.service, but not
 // app.service, so any service may have loaded its files.
 
-import { type Change, findService, type Service } from './change.js';
-import type { StepRecord } from './step.js';
+import { type Change, findService, type Service } from './change.ts';
+import type { StepRecord } from './step.ts';
 
 /** @param changedUnits the systemd units whose state has changed since before the first of the `started` hooks */
 export function mayHaveSideEffect(

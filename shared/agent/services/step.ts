@@ -1,6 +1,6 @@
 // Defines the steps of a plan for a node's services, their results, and how a journal records them.
 
-import { hasHook, type Service, type ServiceHook, stopHookOf } from './change.js';
+import { hasHook, type Service, type ServiceHook, stopHookOf } from './change.ts';
 
 export interface HookStep {
   /**

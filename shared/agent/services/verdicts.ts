@@ -1,8 +1,8 @@
 // Derives from the results of a plan which services may not be in the state that the node's files describe.
 
-import type { ServiceProblem } from '../../model/installation.js';
-import { type Change, touchedServices } from './change.js';
-import { type HookResult, lastResults, type StepRecord } from './step.js';
+import type { ServiceProblem } from '../../model/installation.ts';
+import { type Change, touchedServices } from './change.ts';
+import { type HookResult, lastResults, type StepRecord } from './step.ts';
 
 export interface Problem {
   readonly name: string;

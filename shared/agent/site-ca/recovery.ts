@@ -2,20 +2,20 @@
 // request is empty, and only the statements' signatures are trusted.
 
 import { status } from '@grpc/grpc-js';
-import { backoffMs } from '../../async/backoff.js';
-import type { Clock } from '../../async/clock.js';
-import type { Random } from '../../async/random.js';
-import { messageOf } from '../../errors.js';
-import { CaStatementServiceClient } from '../../gen/slipway/discovery/v1/ca_statements.js';
-import { callUnary } from '../../grpc/client/call.js';
-import { discoveryChannelOptions } from '../../grpc/client/channel.js';
-import { unverifiedCredentials } from '../../grpc/client/service-credentials.js';
-import { RpcError } from '../../grpc/errors.js';
-import type { Authenticator } from '../../grpc/server/access.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { maxStatementsBytes, parseStatements } from '../../trust/ca-statement.js';
-import { connectThrough, type HttpProxy } from '../call-home/connect-proxy.js';
-import type { SiteCa } from './site-ca.js';
+import { backoffMs } from '../../async/backoff.ts';
+import type { Clock } from '../../async/clock.ts';
+import type { Random } from '../../async/random.ts';
+import { messageOf } from '../../errors.ts';
+import { CaStatementServiceClient } from '../../gen/slipway/discovery/v1/ca_statements.ts';
+import { callUnary } from '../../grpc/client/call.ts';
+import { discoveryChannelOptions } from '../../grpc/client/channel.ts';
+import { unverifiedCredentials } from '../../grpc/client/service-credentials.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import type { Authenticator } from '../../grpc/server/access.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { maxStatementsBytes, parseStatements } from '../../trust/ca-statement.ts';
+import { connectThrough, type HttpProxy } from '../call-home/connect-proxy.ts';
+import type { SiteCa } from './site-ca.ts';
 
 export interface CaRecoveryOptions {
   readonly ca: Pick<SiteCa, 'apply'>;

@@ -1,15 +1,15 @@
 // Implements SiteCaService, through which the provisioner delivers CA statements.
 
 import { status } from '@grpc/grpc-js';
-import { messageOf } from '../../errors.js';
-import { type SiteCaServiceServer, SiteCaServiceService } from '../../gen/slipway/node/v1/site_ca.js';
-import { RpcError } from '../../grpc/errors.js';
-import { unary } from '../../grpc/server/handler.js';
-import type { ServedService } from '../../grpc/server/server.js';
-import { memoizeLast } from '../../memoize-last.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { type CaStatement, parseStatements } from '../../trust/ca-statement.js';
-import type { SiteCa } from './site-ca.js';
+import { messageOf } from '../../errors.ts';
+import { type SiteCaServiceServer, SiteCaServiceService } from '../../gen/slipway/node/v1/site_ca.ts';
+import { RpcError } from '../../grpc/errors.ts';
+import { unary } from '../../grpc/server/handler.ts';
+import type { ServedService } from '../../grpc/server/server.ts';
+import { memoizeLast } from '../../memoize-last.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { type CaStatement, parseStatements } from '../../trust/ca-statement.ts';
+import type { SiteCa } from './site-ca.ts';
 
 /** Returns the service, for a server that authenticates the provisioner. */
 export function siteCaService(ca: SiteCa, log: Logger): ServedService {

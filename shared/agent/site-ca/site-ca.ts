@@ -5,15 +5,15 @@
 import type { X509Certificate } from 'node:crypto';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { RegistryAnchor } from '../../grpc/client/service-credentials.js';
-import { memoizeLast } from '../../memoize-last.js';
-import type { CheckIn } from '../../model/check-in.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { parseCertificates } from '../../tls/certificate-chain.js';
-import { hasPin, keySha256, pinnedAuthorities, pinOf } from '../../trust/ca-pin.js';
-import { type CaStatement, isSignedBy, keysOf, maxCas } from '../../trust/ca-statement.js';
-import type { CaPins } from '../state/node-key.js';
-import { readStatedTrust, type StatedTrust, writeStatedTrust } from './stated-trust.js';
+import type { RegistryAnchor } from '../../grpc/client/service-credentials.ts';
+import { memoizeLast } from '../../memoize-last.ts';
+import type { CheckIn } from '../../model/check-in.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { parseCertificates } from '../../tls/certificate-chain.ts';
+import { hasPin, keySha256, pinnedAuthorities, pinOf } from '../../trust/ca-pin.ts';
+import { type CaStatement, isSignedBy, keysOf, maxCas } from '../../trust/ca-statement.ts';
+import type { CaPins } from '../state/node-key.ts';
+import { readStatedTrust, type StatedTrust, writeStatedTrust } from './stated-trust.ts';
 
 /** The CAs that the node's own files name. */
 export interface LocalTrust {

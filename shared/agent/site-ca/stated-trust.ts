@@ -3,10 +3,10 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { errorCode, messageOf } from '../../errors.js';
-import { replaceFileSync } from '../../files/replace-file.js';
-import { maxFileBytes, readTextFile } from '../../files/text-file.js';
-import { StartError } from '../../process/start-error.js';
+import { errorCode, messageOf } from '../../errors.ts';
+import { replaceFileSync } from '../../files/replace-file.ts';
+import { maxFileBytes, readTextFile } from '../../files/text-file.ts';
+import { StartError } from '../../process/start-error.ts';
 
 export interface StatedTrust {
   /** The number of the last accepted statement. */

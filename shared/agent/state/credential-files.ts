@@ -1,9 +1,9 @@
 // Identifies the credentials among the files of a configuration.
 
 import { basename, dirname, join } from 'node:path';
-import type { CredentialKind } from '../../model/installation.js';
-import { certificateName, privateKeyName, seedFile, serverTokenFile } from './layout.js';
-import type { CommittedConfiguration, CredentialFile } from './node-state.js';
+import type { CredentialKind } from '../../model/installation.ts';
+import { certificateName, privateKeyName, seedFile, serverTokenFile } from './layout.ts';
+import type { CommittedConfiguration, CredentialFile } from './node-state.ts';
 
 /** The files beside each kind of credential that it needs. The SSH host key belongs to the machine. */
 const companions: Readonly<Record<CredentialKind, readonly string[]>> = {

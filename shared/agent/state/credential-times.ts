@@ -1,9 +1,9 @@
 // Determines when a configuration's credentials expire, and when the node asks for new ones.
 
 import { decodeJwt } from 'jose';
-import type { Random } from '../../async/random.js';
-import { tryParseCertificate } from '../../tls/certificate-chain.js';
-import { type CredentialTimes, findRun, type NodeState } from './node-state.js';
+import type { Random } from '../../async/random.ts';
+import { tryParseCertificate } from '../../tls/certificate-chain.ts';
+import { type CredentialTimes, findRun, type NodeState } from './node-state.ts';
 
 export type Validity = Omit<CredentialTimes, 'renewAt'>;
 

@@ -2,7 +2,7 @@
 // crash at each step.
 
 import fs from 'node:fs';
-import { isMissing } from './missing.js';
+import { isMissing } from './missing.ts';
 
 /** A file that has not been written yet. */
 export interface FileContent {

@@ -1,8 +1,8 @@
 // Writes and removes the keys that a node generates itself.
 
 import { basename, dirname, join } from 'node:path';
-import type { FileContent, Files } from './files.js';
-import { csrFile, csrKeyFile, seedFile, stagedKeyPath } from './layout.js';
+import type { FileContent, Files } from './files.ts';
+import { csrFile, csrKeyFile, seedFile, stagedKeyPath } from './layout.ts';
 
 /** The keys that the node generated. A field is undefined if its file does not exist. */
 export interface OwnKeys {

@@ -3,7 +3,7 @@
 
 import { createPrivateKey, type X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.js';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.ts';
 
 /**
  * @param seed the content of server.seed

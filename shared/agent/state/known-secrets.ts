@@ -5,10 +5,10 @@
 // lacks. It keeps a few earlier values of the others, which a daemon or its log may still have after a rotation. It also
 // keeps any value that a failed hook has printed: a daemon's log then has it too, and so does the agent's own disk.
 
-import type { ActivationFailure } from '../../model/activation-failure.js';
-import type { RunId } from '../../model/identity.js';
-import { fitsSecretLimits, type NamedSecret, type SecretUse } from '../../model/node-files.js';
-import { configurationIdOf, type NodeState } from './node-state.js';
+import type { ActivationFailure } from '../../model/activation-failure.ts';
+import type { RunId } from '../../model/identity.ts';
+import { fitsSecretLimits, type NamedSecret, type SecretUse } from '../../model/node-files.ts';
+import { configurationIdOf, type NodeState } from './node-state.ts';
 
 const valuesPerName = 4;
 const minQuotedLength = 8;

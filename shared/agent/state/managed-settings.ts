@@ -2,9 +2,9 @@
 // names are a stored format.
 
 import * as z from 'zod';
-import { suggestion } from '../../config/nearest.js';
-import { AddressError } from '../../net/addresses.js';
-import { defaultPorts, tryNormaliseAddress } from '../../net/typed-address.js';
+import { suggestion } from '../../config/nearest.ts';
+import { AddressError } from '../../net/addresses.ts';
+import { defaultPorts, tryNormaliseAddress } from '../../net/typed-address.ts';
 
 /** Debian's names, as in the file names of the packages. */
 export const architectures = ['amd64', 'arm64'] as const;

@@ -1,12 +1,12 @@
 // Encodes and decodes state/manifest.json, the JSON form of NodeState.
 
 import * as z from 'zod';
-import { activationCauseSchema } from '../../model/activation-failure.js';
-import { parseIdentity, parseRunId } from '../../model/identity.js';
-import { credentialKinds } from '../../model/installation.js';
-import { Secret } from '../../trust/secret.js';
-import { storedSettingsSchema } from './managed-settings.js';
-import type { CommittedConfiguration, KnownSecrets, NodeState, StoredLockHolder } from './node-state.js';
+import { activationCauseSchema } from '../../model/activation-failure.ts';
+import { parseIdentity, parseRunId } from '../../model/identity.ts';
+import { credentialKinds } from '../../model/installation.ts';
+import { Secret } from '../../trust/secret.ts';
+import { storedSettingsSchema } from './managed-settings.ts';
+import type { CommittedConfiguration, KnownSecrets, NodeState, StoredLockHolder } from './node-state.ts';
 
 /** The manifest is corrupt or has an unknown format. */
 class ManifestError extends Error {

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { CrashingFiles } from '../../../test/support/fakes/crashing-files.js';
-import { StartError } from '../../process/start-error.js';
-import { NodeKey } from './node-key.js';
+import { CrashingFiles } from '../../../test/support/fakes/crashing-files.ts';
+import { StartError } from '../../process/start-error.ts';
+import { NodeKey } from './node-key.ts';
 
 const path = '/state/node-key.json';
 const enrolment = { site: 'lab', isBound: true, caSha256: 'a'.repeat(64), caKeySha256: '' };

@@ -3,16 +3,16 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { tryParseJson } from '../../json.js';
-import { StartError } from '../../process/start-error.js';
+import { tryParseJson } from '../../json.ts';
+import { StartError } from '../../process/start-error.ts';
 import {
   type KeyFingerprint,
   keyFingerprint,
   type NodeKeyProof,
   proveNodeKey,
-} from '../../trust/node-key.js';
-import { ed25519KeyFromSeed, rawPublicKey, rawSeed } from '../../trust/raw-keys.js';
-import type { Files } from './files.js';
+} from '../../trust/node-key.ts';
+import { ed25519KeyFromSeed, rawPublicKey, rawSeed } from '../../trust/raw-keys.ts';
+import type { Files } from './files.ts';
 
 /** The hashes by which a token identifies the site's CA. Each is hex, or empty. */
 export interface CaPins {

@@ -1,12 +1,12 @@
 // Defines a node's persistent state and its transitions, as pure functions. The store writes each state as a
 // whole, so every transition is atomic.
 
-import type { ActivationFailure } from '../../model/activation-failure.js';
-import type { Identity, RunId } from '../../model/identity.js';
-import type { Credential, NamedCertificate } from '../../model/installation.js';
-import type { NamedSecret } from '../../model/node-files.js';
-import type { DirectoryPlan } from './files.js';
-import type { ManagedSettings } from './managed-settings.js';
+import type { ActivationFailure } from '../../model/activation-failure.ts';
+import type { Identity, RunId } from '../../model/identity.ts';
+import type { Credential, NamedCertificate } from '../../model/installation.ts';
+import type { NamedSecret } from '../../model/node-files.ts';
+import type { DirectoryPlan } from './files.ts';
+import type { ManagedSettings } from './managed-settings.ts';
 
 /** The stage that a run has reached on the node. A run without a record is at stage NONE. */
 export type RecordedStage =

@@ -1,14 +1,14 @@
 import * as fc from 'fast-check';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
-import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
-import { Semaphore } from '../../async/semaphore.js';
-import { newRunId, parseIdentity } from '../../model/identity.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.js';
-import type { FileContent } from './files.js';
-import { commitConfiguration, withdrawConfiguration, withStage } from './node-state.js';
+import { makeCertificate, type TestCertificate } from '../../../test/support/certificates.ts';
+import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.ts';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.ts';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.ts';
+import { Semaphore } from '../../async/semaphore.ts';
+import { newRunId, parseIdentity } from '../../model/identity.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../trust/raw-keys.ts';
+import type { FileContent } from './files.ts';
+import { commitConfiguration, withdrawConfiguration, withStage } from './node-state.ts';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
 const directory = '/nodes/node-1.example.net';

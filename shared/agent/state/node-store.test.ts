@@ -1,11 +1,11 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
-import { Semaphore } from '../../async/semaphore.js';
-import { newRunId, parseIdentity, type RunId } from '../../model/identity.js';
-import type { FileContent } from './files.js';
+import { CrashingFiles, PowerLossError } from '../../../test/support/fakes/crashing-files.ts';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.ts';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.ts';
+import { Semaphore } from '../../async/semaphore.ts';
+import { newRunId, parseIdentity, type RunId } from '../../model/identity.ts';
+import type { FileContent } from './files.ts';
 import {
   adoptConfiguration,
   commitConfiguration,
@@ -13,7 +13,7 @@ import {
   isAlreadyCommitted,
   withdrawConfiguration,
   withStage,
-} from './node-state.js';
+} from './node-state.ts';
 
 const identity = parseIdentity('node-1.example.net') ?? fail();
 const directory = '/nodes/node-1.example.net';

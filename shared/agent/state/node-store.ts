@@ -4,10 +4,10 @@
 
 import { createHash } from 'node:crypto';
 import { dirname, join, resolve } from 'node:path';
-import { Semaphore } from '../../async/semaphore.js';
-import type { Identity } from '../../model/identity.js';
-import type { FileContent, Files } from './files.js';
-import { type OwnKeys, removeKeys, writeKeys } from './key-files.js';
+import { Semaphore } from '../../async/semaphore.ts';
+import type { Identity } from '../../model/identity.ts';
+import type { FileContent, Files } from './files.ts';
+import { type OwnKeys, removeKeys, writeKeys } from './key-files.ts';
 import {
   csrFile,
   csrKeyFile,
@@ -17,16 +17,16 @@ import {
   stagingDirectory,
   stagingPrefix,
   stateDirectory,
-} from './layout.js';
-import { decodeManifest, encodeManifest } from './manifest.js';
+} from './layout.ts';
+import { decodeManifest, encodeManifest } from './manifest.ts';
 import {
   type CommittedConfiguration,
   initialState,
   invalidateConfiguration,
   type ManifestFile,
   type NodeState,
-} from './node-state.js';
-import { completeStart } from './start.js';
+} from './node-state.ts';
+import { completeStart } from './start.ts';
 
 /** A configuration that is staged but not committed. */
 export type Staged = Pick<CommittedConfiguration, 'staging' | 'files'>;

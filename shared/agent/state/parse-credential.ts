@@ -2,11 +2,11 @@
 
 import { X509Certificate } from 'node:crypto';
 import { decodeJwt } from 'jose';
-import { ignoreErrors } from '../../errors.js';
-import type { Credential, CredentialKind } from '../../model/installation.js';
-import { authorityDigest, pemCertificates } from '../../tls/certificate-chain.js';
-import { formatSshKey, parseSshCertificate } from '../../trust/ssh.js';
-import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from './keys.js';
+import { ignoreErrors } from '../../errors.ts';
+import type { Credential, CredentialKind } from '../../model/installation.ts';
+import { authorityDigest, pemCertificates } from '../../tls/certificate-chain.ts';
+import { formatSshKey, parseSshCertificate } from '../../trust/ssh.ts';
+import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from './keys.ts';
 
 export interface ParsedCredential
   extends Pick<Credential, 'notBefore' | 'expiresAt' | 'issuer' | 'authority'> {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { enablesProvisioning, formatSettings, parseSettings } from './settings.js';
+import { enablesProvisioning, formatSettings, parseSettings } from './settings.ts';
 
 test('settings read back as they were written', () => {
   const settings = new Map([

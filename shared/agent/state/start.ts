@@ -1,7 +1,7 @@
 // The state transition at the start of a boot, after the configuration files have been installed.
 
-import { findRun, type NodeState, withRun } from './node-state.js';
-import { dropUpdate } from './update.js';
+import { findRun, type NodeState, withRun } from './node-state.ts';
+import { dropUpdate } from './update.ts';
 
 /**
  * Marks a committed configuration as installed, and confirms its run if the node left provisioning mode.

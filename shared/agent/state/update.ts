@@ -7,7 +7,7 @@ import {
   type PendingUpdate,
   withRun,
   withStage,
-} from './node-state.js';
+} from './node-state.ts';
 
 /** Stores an update beside the installed configuration, in place of an earlier one. */
 export function commitUpdate(state: NodeState, pending: PendingUpdate, now: number): NodeState {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
-import { CrashingFiles } from '../../../test/support/fakes/crashing-files.js';
-import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.js';
-import { readNodeState } from '../../../test/support/node-state/read-node-state.js';
-import { Semaphore } from '../../async/semaphore.js';
-import { newRunId, parseIdentity, type RunId } from '../../model/identity.js';
-import { commitConfiguration, findRun, withStage } from './node-state.js';
-import { beginUpgrade, completeUpgrade, failUpgrade } from './upgrade.js';
+import { CrashingFiles } from '../../../test/support/fakes/crashing-files.ts';
+import { MockNodeStore } from '../../../test/support/fakes/mock-node-store.ts';
+import { readNodeState } from '../../../test/support/node-state/read-node-state.ts';
+import { Semaphore } from '../../async/semaphore.ts';
+import { newRunId, parseIdentity, type RunId } from '../../model/identity.ts';
+import { commitConfiguration, findRun, withStage } from './node-state.ts';
+import { beginUpgrade, completeUpgrade, failUpgrade } from './upgrade.ts';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
 const directory = '/nodes/node-1.example.net';

@@ -1,7 +1,7 @@
 // The state transitions of an upgrade: begin, then complete or fail.
 
-import type { RunId } from '../../model/identity.js';
-import { invalidateConfiguration, type NodeState, withStage } from './node-state.js';
+import type { RunId } from '../../model/identity.ts';
+import { invalidateConfiguration, type NodeState, withStage } from './node-state.ts';
 
 /** Begins an upgrade. Withdraws a committed configuration, because it was created for the old release. */
 export function beginUpgrade(state: NodeState, runId: RunId, now: number): NodeState {

@@ -1,8 +1,8 @@
 import { type ClientUnaryCall, Metadata, status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RpcError } from '../errors.js';
-import { callUnary, type RetryOptions, retrying, type UnaryMethod } from './call.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RpcError } from '../errors.ts';
+import { callUnary, type RetryOptions, retrying, type UnaryMethod } from './call.ts';
 
 function options(clock: FakeClock, overrides: Partial<RetryOptions> = {}): RetryOptions {
   return {

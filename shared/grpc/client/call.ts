@@ -1,11 +1,11 @@
 // Promise-based unary calls with a mandatory deadline, cancellation by signal, and optional retries.
 
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import { type BackoffOptions, backoffMs } from '../../async/backoff.js';
-import { type Clock, sleep } from '../../async/clock.js';
-import type { Random } from '../../async/random.js';
-import { messageOf } from '../../errors.js';
-import { fromServiceError, RpcError } from '../errors.js';
+import { type BackoffOptions, backoffMs } from '../../async/backoff.ts';
+import { type Clock, sleep } from '../../async/clock.ts';
+import type { Random } from '../../async/random.ts';
+import { messageOf } from '../../errors.ts';
+import { fromServiceError, RpcError } from '../errors.ts';
 
 /** A bound method of a generated client, such as `client.identify.bind(client)`. */
 export type UnaryMethod<Req, Res> = (

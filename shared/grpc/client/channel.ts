@@ -1,7 +1,7 @@
 // Channel options for nodes (thousands of short-lived channels) and for services (a few long-lived ones).
 
 import type { ChannelOptions } from '@grpc/grpc-js';
-import { parseHostPort } from '../../net/addresses.js';
+import { parseHostPort } from '../../net/addresses.ts';
 
 const maxServiceMessageBytes = 4 << 20;
 

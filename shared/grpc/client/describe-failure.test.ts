@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { describeCallFailure } from './describe-failure.js';
+import { describeCallFailure } from './describe-failure.ts';
 
 test.each([
   [

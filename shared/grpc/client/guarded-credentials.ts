@@ -5,8 +5,8 @@
 
 import { Socket } from 'node:net';
 import { CallCredentials, ChannelCredentials, type ChannelOptions } from '@grpc/grpc-js';
-import type { Clock } from '../../async/clock.js';
-import { AddressError, parseHostPort } from '../../net/addresses.js';
+import type { Clock } from '../../async/clock.ts';
+import { AddressError, parseHostPort } from '../../net/addresses.ts';
 
 type Connector = ReturnType<ChannelCredentials['_createSecureConnector']>;
 type Target = Parameters<ChannelCredentials['_createSecureConnector']>[0];

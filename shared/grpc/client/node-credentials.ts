@@ -3,10 +3,10 @@
 
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { type Clock, systemClock } from '../../async/clock.js';
-import { clientHandshake, minVersion, takePeerCertificate } from '../../tls/handshake.js';
-import { certificateSha256 } from '../../trust/report-envelope.js';
-import { GuardedCredentials } from './guarded-credentials.js';
+import { type Clock, systemClock } from '../../async/clock.ts';
+import { clientHandshake, minVersion, takePeerCertificate } from '../../tls/handshake.ts';
+import { certificateSha256 } from '../../trust/report-envelope.ts';
+import { GuardedCredentials } from './guarded-credentials.ts';
 
 /**
  * Returns plaintext credentials that any number of channels can share. Closing a channel ends its in-flight

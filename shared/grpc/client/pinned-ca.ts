@@ -3,12 +3,12 @@
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { createSecureContext, type TLSSocket } from 'node:tls';
-import type { Clock } from '../../async/clock.js';
-import { errorCode, isError } from '../../errors.js';
-import { pemCertificates } from '../../tls/certificate-chain.js';
-import { clientHandshake, minVersion, presentedChain } from '../../tls/handshake.js';
-import { type CaPin, pinnedAuthorities } from '../../trust/ca-pin.js';
-import { certificateSha256 } from '../../trust/report-envelope.js';
+import type { Clock } from '../../async/clock.ts';
+import { errorCode, isError } from '../../errors.ts';
+import { pemCertificates } from '../../tls/certificate-chain.ts';
+import { clientHandshake, minVersion, presentedChain } from '../../tls/handshake.ts';
+import { type CaPin, pinnedAuthorities } from '../../trust/ca-pin.ts';
+import { certificateSha256 } from '../../trust/report-envelope.ts';
 
 export interface PinnedCaOptions extends CaPin {
   /** The certificates (PEM) that an earlier process learned. */

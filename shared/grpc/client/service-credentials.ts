@@ -4,14 +4,14 @@ import { X509Certificate } from 'node:crypto';
 import { connect, isIP, type Socket } from 'node:net';
 import { createSecureContext, type SecureContext, type TLSSocket } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { type Clock, systemClock } from '../../async/clock.js';
-import { memoizeLast } from '../../memoize-last.js';
-import { readCertificate } from '../../tls/certificate-facts.js';
-import { clientHandshake, minVersion, peerCertificate } from '../../tls/handshake.js';
-import { PeerMonitor } from '../../tls/peer-monitor.js';
-import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
-import { GuardedCredentials, type PendingConnection, type SocketGuard } from './guarded-credentials.js';
-import { PinnedCa, type PinnedCaOptions } from './pinned-ca.js';
+import { type Clock, systemClock } from '../../async/clock.ts';
+import { memoizeLast } from '../../memoize-last.ts';
+import { readCertificate } from '../../tls/certificate-facts.ts';
+import { clientHandshake, minVersion, peerCertificate } from '../../tls/handshake.ts';
+import { PeerMonitor } from '../../tls/peer-monitor.ts';
+import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.ts';
+import { GuardedCredentials, type PendingConnection, type SocketGuard } from './guarded-credentials.ts';
+import { PinnedCa, type PinnedCaOptions } from './pinned-ca.ts';
 
 const handshakeTimeoutMs = 10_000;
 

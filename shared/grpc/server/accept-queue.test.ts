@@ -1,8 +1,8 @@
 import { EventEmitter } from 'node:events';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import type { Clock } from '../../async/clock.js';
-import { AcceptQueue } from './accept-queue.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import type { Clock } from '../../async/clock.ts';
+import { AcceptQueue } from './accept-queue.ts';
 
 class FakeConnection extends EventEmitter {
   readonly source: string;

@@ -2,7 +2,7 @@
 // and sheds connections that have waited too long. A queued socket costs far less than a session. Without
 // shedding, an overloaded server would spend all its time on callers that have already timed out.
 
-import type { Clock, Timer } from '../../async/clock.js';
+import type { Clock, Timer } from '../../async/clock.ts';
 
 /** The part of a socket that the queue uses. */
 export interface Connection {

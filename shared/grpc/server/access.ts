@@ -6,11 +6,11 @@ import {
   type ServiceDefinition,
   status,
 } from '@grpc/grpc-js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { Role } from '../../tls/roles.js';
-import { RpcError, toStatus } from '../errors.js';
-import type { AuthorisedStreams } from './authorised-streams.js';
-import { type AuthContext, certificateName } from './peer-name.js';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { Role } from '../../tls/roles.ts';
+import { RpcError, toStatus } from '../errors.ts';
+import type { AuthorisedStreams } from './authorised-streams.ts';
+import { type AuthContext, certificateName } from './peer-name.ts';
 
 /** `OPEN` allows any caller. Otherwise the caller needs one of the listed roles. */
 export type Access = 'OPEN' | readonly Role[];

@@ -3,9 +3,9 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { ServerInterceptingCall, type ServerInterceptingCallInterface, status } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../async/clock.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { RpcError, toStatus } from '../errors.js';
+import type { Clock, Timer } from '../../async/clock.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RpcError, toStatus } from '../errors.ts';
 
 interface Stream {
   /** As grpc-js formats it. It identifies the connection. */

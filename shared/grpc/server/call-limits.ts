@@ -8,12 +8,12 @@ import {
   type ServiceDefinition,
   status,
 } from '@grpc/grpc-js';
-import type { Clock } from '../../async/clock.js';
-import type { ConnectionLimiter, MemoryAccount } from '../../net/connection-limiter.js';
-import { RpcError, toStatus } from '../errors.js';
-import { CallCounter } from './call-counter.js';
-import type { BaseCall } from './library-hooks.js';
-import { RequestDecoder } from './request-decoder.js';
+import type { Clock } from '../../async/clock.ts';
+import type { ConnectionLimiter, MemoryAccount } from '../../net/connection-limiter.ts';
+import { RpcError, toStatus } from '../errors.ts';
+import { CallCounter } from './call-counter.ts';
+import type { BaseCall } from './library-hooks.ts';
+import { RequestDecoder } from './request-decoder.ts';
 
 export interface MethodLimits {
   /** The size of one request. Defaults to the server's `grpc.max_receive_message_length`. */

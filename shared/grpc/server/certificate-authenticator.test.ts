@@ -1,13 +1,13 @@
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it } from 'vitest';
-import { dayMs, makeCertificate, type TestCertificateOptions } from '../../../test/support/certificates.js';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import { RevokedKeys } from '../../tls/revoked-keys.js';
-import { defaultRolePatterns } from '../../tls/roles.js';
-import { keySha256 } from '../../trust/ca-pin.js';
-import { certificateAuthenticator } from './certificate-authenticator.js';
-import type { AuthContext } from './peer-name.js';
+import { dayMs, makeCertificate, type TestCertificateOptions } from '../../../test/support/certificates.ts';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import { RevokedKeys } from '../../tls/revoked-keys.ts';
+import { defaultRolePatterns } from '../../tls/roles.ts';
+import { keySha256 } from '../../trust/ca-pin.ts';
+import { certificateAuthenticator } from './certificate-authenticator.ts';
+import type { AuthContext } from './peer-name.ts';
 
 const viewer = 'slipway:role:viewer';
 

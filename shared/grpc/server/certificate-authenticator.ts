@@ -4,14 +4,14 @@
 import { X509Certificate } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../../async/clock.js';
-import { type CertificateFacts, readCertificate } from '../../tls/certificate-facts.js';
-import type { RevokedKeys } from '../../tls/revoked-keys.js';
-import { compileRoles, type Role, type RolePatterns } from '../../tls/roles.js';
-import { keySha256 } from '../../trust/ca-pin.js';
-import { RpcError } from '../errors.js';
-import type { Authenticator } from './access.js';
-import type { AuthContext } from './peer-name.js';
+import type { Clock } from '../../async/clock.ts';
+import { type CertificateFacts, readCertificate } from '../../tls/certificate-facts.ts';
+import type { RevokedKeys } from '../../tls/revoked-keys.ts';
+import { compileRoles, type Role, type RolePatterns } from '../../tls/roles.ts';
+import { keySha256 } from '../../trust/ca-pin.ts';
+import { RpcError } from '../errors.ts';
+import type { Authenticator } from './access.ts';
+import type { AuthContext } from './peer-name.ts';
 
 interface CachedCertificate extends CertificateFacts {
   readonly roles: ReadonlySet<Role>;

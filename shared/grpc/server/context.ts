@@ -1,10 +1,10 @@
 // The per-call context passed to handlers: peer details, a logger and a cancellation signal.
 
 import { type Metadata, status } from '@grpc/grpc-js';
-import { formatHostPort, unmapIp } from '../../net/addresses.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { RpcError } from '../errors.js';
-import { type AuthContext, certificateName } from './peer-name.js';
+import { formatHostPort, unmapIp } from '../../net/addresses.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RpcError } from '../errors.ts';
+import { type AuthContext, certificateName } from './peer-name.ts';
 
 export interface CallContext {
   readonly metadata: Metadata;

@@ -1,10 +1,10 @@
 import { EventEmitter } from 'node:events';
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../test/support/fakes/fake-clock.js';
-import type { Clock } from '../../async/clock.js';
-import { AcceptQueue, type Connection } from './accept-queue.js';
-import { drainBacklogInto } from './drain-backlog.js';
+import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
+import type { Clock } from '../../async/clock.ts';
+import { AcceptQueue, type Connection } from './accept-queue.ts';
+import { drainBacklogInto } from './drain-backlog.ts';
 
 function setUp(clock: Clock = new FakeClock()) {
   const admitted: (Connection & EventEmitter)[] = [];

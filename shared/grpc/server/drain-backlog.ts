@@ -1,7 +1,7 @@
 // Moves connections from the kernel's backlog into the accept queue before any of them is served.
 
-import type { Clock } from '../../async/clock.js';
-import type { AcceptQueue, Connection } from './accept-queue.js';
+import type { Clock } from '../../async/clock.ts';
+import type { AcceptQueue, Connection } from './accept-queue.ts';
 
 /** If the backlog never empties, draining and admission take turns of this length. */
 const turnMs = 500;

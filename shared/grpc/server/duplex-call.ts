@@ -2,12 +2,12 @@
 // that a silent peer can hold it.
 
 import { type handleBidiStreamingCall, Metadata, type ServerDuplexStream, status } from '@grpc/grpc-js';
-import type { Clock } from '../../async/clock.js';
-import type { Endpoints } from '../../net/connection-limiter.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { RpcError, toStatus } from '../errors.js';
-import { type CallContext, ServerCallContext } from './context.js';
-import { connectionOf, streamOf } from './library-hooks.js';
+import type { Clock } from '../../async/clock.ts';
+import type { Endpoints } from '../../net/connection-limiter.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RpcError, toStatus } from '../errors.ts';
+import { type CallContext, ServerCallContext } from './context.ts';
+import { connectionOf, streamOf } from './library-hooks.ts';
 
 /** The server's side of a stream. Its methods do nothing after the stream has ended. */
 export interface DuplexCall<Res> {

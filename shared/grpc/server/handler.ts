@@ -9,11 +9,11 @@ import {
   type StatusObject,
   status,
 } from '@grpc/grpc-js';
-import type { Logger } from '../../telemetry/logger.js';
-import { RpcError, toStatus } from '../errors.js';
-import { type CallContext, ServerCallContext } from './context.js';
+import type { Logger } from '../../telemetry/logger.ts';
+import { RpcError, toStatus } from '../errors.ts';
+import { type CallContext, ServerCallContext } from './context.ts';
 
-export type { CallContext } from './context.js';
+export type { CallContext } from './context.ts';
 
 /**
  * Creates a unary handler.

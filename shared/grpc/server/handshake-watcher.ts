@@ -3,8 +3,8 @@
 
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
-import type { Clock } from '../../async/clock.js';
-import { unmapIp } from '../../net/addresses.js';
+import type { Clock } from '../../async/clock.ts';
+import { unmapIp } from '../../net/addresses.ts';
 
 export interface HandshakeFailure {
   readonly reason: 'HANDSHAKE_FAILED' | 'PROTOCOL_MISMATCH' | 'PROXY_HEADER';

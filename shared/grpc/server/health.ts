@@ -14,8 +14,8 @@ import {
   type HealthResponse,
   healthDefinition,
   ServingStatus,
-} from './health-messages.js';
-import type { OpenCalls } from './open-calls.js';
+} from './health-messages.ts';
+import type { OpenCalls } from './open-calls.ts';
 
 export class Health {
   readonly #names: readonly string[];

@@ -4,11 +4,11 @@
 import type { Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { type Server, ServerCredentials } from '@grpc/grpc-js';
-import type { Clock, Timer } from '../../async/clock.js';
-import type { Logger } from '../../telemetry/logger.js';
-import type { AuthorisedStreams } from './authorised-streams.js';
-import type { HandshakeWatcher } from './handshake-watcher.js';
-import { createTlsTerminator } from './tls-termination.js';
+import type { Clock, Timer } from '../../async/clock.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import type { AuthorisedStreams } from './authorised-streams.ts';
+import type { HandshakeWatcher } from './handshake-watcher.ts';
+import { createTlsTerminator } from './tls-termination.ts';
 
 type Injector = ReturnType<Server['createConnectionInjector']>;
 

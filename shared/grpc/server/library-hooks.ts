@@ -3,7 +3,7 @@
 
 import type { Http2Server, IncomingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import type { Server, ServerInterceptingCallInterface } from '@grpc/grpc-js';
-import type { Endpoints } from '../../net/connection-limiter.js';
+import type { Endpoints } from '../../net/connection-limiter.ts';
 
 /** Splits a stream's bytes into length-prefixed messages. */
 export interface Decoder {

@@ -1,9 +1,9 @@
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
-import { ListenError } from '../../net/listen-error.js';
-import { silentLogger } from '../../telemetry/logger.js';
-import { openListener } from './listener.js';
+import { ListenError } from '../../net/listen-error.ts';
+import { silentLogger } from '../../telemetry/logger.ts';
+import { openListener } from './listener.ts';
 
 const log = silentLogger();
 

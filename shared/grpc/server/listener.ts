@@ -2,11 +2,11 @@
 // and its backlog of 511 makes peers wait for seconds during a burst.
 
 import { createServer, isIP, type Server, type Socket } from 'node:net';
-import { formatHostPort, type HostPort } from '../../net/addresses.js';
-import type { Lookup } from '../../net/dial-policy.js';
-import { listenError } from '../../net/listen-error.js';
-import { systemLookup } from '../../net/lookup.js';
-import type { Logger } from '../../telemetry/logger.js';
+import { formatHostPort, type HostPort } from '../../net/addresses.ts';
+import type { Lookup } from '../../net/dial-policy.ts';
+import { listenError } from '../../net/listen-error.ts';
+import { systemLookup } from '../../net/lookup.ts';
+import type { Logger } from '../../telemetry/logger.ts';
 
 /** The kernel may lower this to net.core.somaxconn. */
 const backlog = 4096;

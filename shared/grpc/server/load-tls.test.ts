@@ -1,11 +1,11 @@
 import { chmodSync } from 'node:fs';
 import { expect, it, onTestFinished } from 'vitest';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../../test/support/certificates.js';
-import { TlsFolder } from '../../../test/support/tls-folder.js';
-import { systemClock } from '../../async/clock.js';
-import { loggerTo } from '../../telemetry/logger.js';
-import { defaultRolePatterns } from '../../tls/roles.js';
-import { loadTls } from './load-tls.js';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../../test/support/certificates.ts';
+import { TlsFolder } from '../../../test/support/tls-folder.ts';
+import { systemClock } from '../../async/clock.ts';
+import { loggerTo } from '../../telemetry/logger.ts';
+import { defaultRolePatterns } from '../../tls/roles.ts';
+import { loadTls } from './load-tls.ts';
 
 const ca = await makeAuthority();
 const issue = (uris = ['slipway:role:discovery']) => makeCertificate({ issuer: ca, uris });

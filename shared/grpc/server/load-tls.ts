@@ -2,19 +2,19 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { ServerCredentials } from '@grpc/grpc-js';
-import type { Clock } from '../../async/clock.js';
-import { ConfigError } from '../../config-error.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { pemCertificates } from '../../tls/certificate-chain.js';
-import { readCertificate } from '../../tls/certificate-facts.js';
-import { RevokedKeys } from '../../tls/revoked-keys.js';
-import type { TlsConfig } from '../../tls/tls-config.js';
-import { TlsFiles } from '../../tls/tls-files.js';
-import { certificateSha256 } from '../../trust/report-envelope.js';
-import type { RevokedTokens } from '../../trust/revoked-tokens.js';
-import type { Authenticator } from './access.js';
-import { certificateAuthenticator } from './certificate-authenticator.js';
-import { mutualServerCredentials } from './server-credentials.js';
+import type { Clock } from '../../async/clock.ts';
+import { ConfigError } from '../../config-error.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { pemCertificates } from '../../tls/certificate-chain.ts';
+import { readCertificate } from '../../tls/certificate-facts.ts';
+import { RevokedKeys } from '../../tls/revoked-keys.ts';
+import type { TlsConfig } from '../../tls/tls-config.ts';
+import { TlsFiles } from '../../tls/tls-files.ts';
+import { certificateSha256 } from '../../trust/report-envelope.ts';
+import type { RevokedTokens } from '../../trust/revoked-tokens.ts';
+import type { Authenticator } from './access.ts';
+import { certificateAuthenticator } from './certificate-authenticator.ts';
+import { mutualServerCredentials } from './server-credentials.ts';
 
 export interface Tls {
   /** Used to build credentials for other listeners and for channels. The caller must close it. */

@@ -2,8 +2,8 @@
 
 import type { EventEmitter } from 'node:events';
 import { type StatusObject, status, type UntypedServiceImplementation } from '@grpc/grpc-js';
-import { RpcError, toStatus } from '../errors.js';
-import { serverStopping } from './context.js';
+import { RpcError, toStatus } from '../errors.ts';
+import { serverStopping } from './context.ts';
 
 type Respond = (status: StatusObject) => void;
 

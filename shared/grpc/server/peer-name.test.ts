@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type AuthContext, certificateName } from './peer-name.js';
+import { type AuthContext, certificateName } from './peer-name.ts';
 
 function nameOf(subject: unknown): string {
   // certificateName reads only the subject.

@@ -2,7 +2,7 @@
 
 import type { X509Certificate } from 'node:crypto';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
-import { printable } from '../../telemetry/printable.js';
+import { printable } from '../../telemetry/printable.ts';
 
 /** The peer's authentication details from grpc-js. */
 export type AuthContext = ReturnType<ServerUnaryCall<unknown, unknown>['getAuthContext']>;

@@ -1,6 +1,6 @@
 // Pairs an access rule with a description of what it allows. The manual's tables of roles are generated from these.
 
-import type { Access, AccessTable } from './access.js';
+import type { Access, AccessTable } from './access.ts';
 
 /** Covers one or more related RPCs. */
 export interface Permission {

@@ -6,9 +6,9 @@ import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/p
 import type { Server, ServiceDefinition } from '@grpc/grpc-js';
 import { ReflectionService } from '@grpc/reflection';
 import { service as healthService } from 'grpc-health-check';
-import { descriptorSet } from '../descriptors.js';
-import type { OpenCalls } from './open-calls.js';
-import { serviceName } from './service-name.js';
+import { descriptorSet } from '../descriptors.ts';
+import type { OpenCalls } from './open-calls.ts';
+import { serviceName } from './service-name.ts';
 
 /** The v1 or v1alpha reflection service. */
 interface ReflectionVersion {

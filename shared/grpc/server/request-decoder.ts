@@ -4,9 +4,9 @@
 
 import { gunzipSync, inflateSync } from 'node:zlib';
 import { status } from '@grpc/grpc-js';
-import { errorCode } from '../../errors.js';
-import type { MemoryAccount } from '../../net/connection-limiter.js';
-import { RpcError } from '../errors.js';
+import { errorCode } from '../../errors.ts';
+import type { MemoryAccount } from '../../net/connection-limiter.ts';
+import { RpcError } from '../errors.ts';
 
 export interface RequestDecoderOptions {
   /** Applies before and after decompression. */

@@ -3,8 +3,8 @@
 import { constants } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { ServerCredentials } from '@grpc/grpc-js';
-import { minVersion } from '../../tls/handshake.js';
-import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.js';
+import { minVersion } from '../../tls/handshake.ts';
+import type { TlsFiles, TlsMaterial } from '../../tls/tls-files.ts';
 
 /** A TLS handshake. @limit grpc The connection is closed. */
 const defaultHandshakeMs = 10_000;

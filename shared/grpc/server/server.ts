@@ -9,30 +9,30 @@ import {
   type ServiceDefinition,
   type UntypedServiceImplementation,
 } from '@grpc/grpc-js';
-import { type Clock, systemClock, waitAtMost } from '../../async/clock.js';
-import { formatHostPort, parseHostPort } from '../../net/addresses.js';
+import { type Clock, systemClock, waitAtMost } from '../../async/clock.ts';
+import { formatHostPort, parseHostPort } from '../../net/addresses.ts';
 import {
   ConnectionLimiter,
   type Endpoints,
   type OnEvict,
   type Quotas,
-} from '../../net/connection-limiter.js';
-import type { Logger } from '../../telemetry/logger.js';
-import { ThrottledWarning } from '../../telemetry/throttled-warning.js';
-import { roles } from '../../tls/roles.js';
-import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.js';
-import { AccessByPath, type AccessTable, type Authenticator } from './access.js';
-import { AuthorisedStreams } from './authorised-streams.js';
-import { CallLimits, type LimitTable } from './call-limits.js';
-import { drainBacklogInto } from './drain-backlog.js';
-import { type HandshakeFailure, HandshakeWatcher } from './handshake-watcher.js';
-import { Health } from './health.js';
-import { Injectors } from './injectors.js';
-import { beforeEachStream } from './library-hooks.js';
-import { openListener } from './listener.js';
-import { dropLongDeadline } from './long-deadline.js';
-import { OpenCalls } from './open-calls.js';
-import { serviceName } from './service-name.js';
+} from '../../net/connection-limiter.ts';
+import type { Logger } from '../../telemetry/logger.ts';
+import { ThrottledWarning } from '../../telemetry/throttled-warning.ts';
+import { roles } from '../../tls/roles.ts';
+import { AcceptQueue, type AcceptQueueOptions } from './accept-queue.ts';
+import { AccessByPath, type AccessTable, type Authenticator } from './access.ts';
+import { AuthorisedStreams } from './authorised-streams.ts';
+import { CallLimits, type LimitTable } from './call-limits.ts';
+import { drainBacklogInto } from './drain-backlog.ts';
+import { type HandshakeFailure, HandshakeWatcher } from './handshake-watcher.ts';
+import { Health } from './health.ts';
+import { Injectors } from './injectors.ts';
+import { beforeEachStream } from './library-hooks.ts';
+import { openListener } from './listener.ts';
+import { dropLongDeadline } from './long-deadline.ts';
+import { OpenCalls } from './open-calls.ts';
+import { serviceName } from './service-name.ts';
 
 export interface ServedService {
   readonly definition: ServiceDefinition;
@@ -172,7 +172,7 @@ const nameRequestLimits = {
  */
 export async function startServer(options: StartServerOptions): Promise<RunningServer> {
   // The agent has no reflection, and should not hold its library and the descriptors in memory.
-  const reflection = options.reflection === false ? undefined : await import('./reflection.js');
+  const reflection = options.reflection === false ? undefined : await import('./reflection.ts');
   const listenAt = options.listen === undefined ? undefined : parseHostPort(options.listen);
   const { services, log, clock = systemClock } = options;
   const { authenticator, tcpKeepaliveMs } = options;

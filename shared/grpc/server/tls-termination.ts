@@ -4,9 +4,9 @@
 import type { Socket } from 'node:net';
 import { createServer, type SecureContextOptions, type Server, type TLSSocket } from 'node:tls';
 import type { ServerCredentials } from '@grpc/grpc-js';
-import type { Logger } from '../../telemetry/logger.js';
-import { PeerMonitor, type PeerMonitorOptions } from '../../tls/peer-monitor.js';
-import type { HandshakeWatcher } from './handshake-watcher.js';
+import type { Logger } from '../../telemetry/logger.ts';
+import { PeerMonitor, type PeerMonitorOptions } from '../../tls/peer-monitor.ts';
+import type { HandshakeWatcher } from './handshake-watcher.ts';
 
 /**
  * Creates a function that performs the server handshake on an unread socket. Follows credential reloads.

@@ -1,9 +1,9 @@
 // The `bare` benchmark: grpc-js alone makes the calls of a run. It is the baseline for `provision`.
 
-import type { BenchOptions } from '../options.js';
-import { runBare } from '../sides/bare/bare.js';
-import type { SideFigures } from '../sides/side.js';
-import { median } from '../statistics.js';
+import type { BenchOptions } from '../options.ts';
+import { runBare } from '../sides/bare/bare.ts';
+import type { SideFigures } from '../sides/side.ts';
+import { median } from '../statistics.ts';
 
 export interface BareResult {
   /** Median throughput up to the last accepted Restart. */

@@ -1,24 +1,24 @@
 // Maps command-line names to benchmarks.
 
-import type { BenchmarkName, BenchOptions } from '../options.js';
-import { measureBare } from './bare.js';
-import { measureCallHome } from './call-home.js';
-import { measureCluster } from './cluster.js';
-import { measureCost } from './cost.js';
-import { measureDashboard } from './dashboard.js';
-import { measureGrowth } from './growth.js';
-import { measureHeldStreams } from './held-streams.js';
-import { measureHelper } from './helper.js';
-import { measureIdleAgent } from './idle-agent.js';
-import { measureOverload } from './overload.js';
-import { measureProvision } from './provision.js';
-import { measureFleet } from './provisioned-fleet.js';
-import { measureRegistry } from './registry.js';
-import { measureScale } from './scale.js';
-import { measureSite } from './site.js';
-import { measureStartup } from './startup.js';
-import { measureSubscribers } from './subscribers.js';
-import { measureWatch } from './watch.js';
+import type { BenchmarkName, BenchOptions } from '../options.ts';
+import { measureBare } from './bare.ts';
+import { measureCallHome } from './call-home.ts';
+import { measureCluster } from './cluster.ts';
+import { measureCost } from './cost.ts';
+import { measureDashboard } from './dashboard.ts';
+import { measureGrowth } from './growth.ts';
+import { measureHeldStreams } from './held-streams.ts';
+import { measureHelper } from './helper.ts';
+import { measureIdleAgent } from './idle-agent.ts';
+import { measureOverload } from './overload.ts';
+import { measureProvision } from './provision.ts';
+import { measureFleet } from './provisioned-fleet.ts';
+import { measureRegistry } from './registry.ts';
+import { measureScale } from './scale.ts';
+import { measureSite } from './site.ts';
+import { measureStartup } from './startup.ts';
+import { measureSubscribers } from './subscribers.ts';
+import { measureWatch } from './watch.ts';
 
 /**
  * Runs a benchmark and returns its result.

@@ -1,9 +1,9 @@
 // The `provision --call-home` benchmark: compares a swarm that calls home with one that is dialled directly. The two
 // sides alternate, so that changes in machine speed affect both equally.
 
-import type { BenchOptions } from '../options.js';
-import { type ProvisionFigures, runProvision } from '../sides/provision/provision.js';
-import { median, rounded } from '../statistics.js';
+import type { BenchOptions } from '../options.ts';
+import { type ProvisionFigures, runProvision } from '../sides/provision/provision.ts';
+import { median, rounded } from '../statistics.ts';
 
 interface Round {
   readonly direct: ProvisionFigures;

@@ -2,19 +2,19 @@
 
 import { chmodSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { until } from '../../../cli/demo/launch/until.js';
-import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { ClusterMember, untilBalanced } from '../../support/e2e/cluster.js';
-import { PostgresServer } from '../../support/postgres/server.js';
-import { helperSettings } from '../fleet/helper.js';
-import { dispose, prepareStack } from '../fleet/stack.js';
-import { type RunningSwarm, startSwarm } from '../fleet/swarm.js';
-import type { BenchOptions, FleetOptions } from '../options.js';
-import { descendantsOf, UsageMeter } from '../process/usage.js';
-import { runProvision } from '../sides/provision/provision.js';
-import { roundTimeoutMs } from '../sides/side.js';
-import { median, rounded } from '../statistics.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { ClusterMember, untilBalanced } from '../../support/e2e/cluster.ts';
+import { PostgresServer } from '../../support/postgres/server.ts';
+import { helperSettings } from '../fleet/helper.ts';
+import { dispose, prepareStack } from '../fleet/stack.ts';
+import { type RunningSwarm, startSwarm } from '../fleet/swarm.ts';
+import type { BenchOptions, FleetOptions } from '../options.ts';
+import { descendantsOf, UsageMeter } from '../process/usage.ts';
+import { runProvision } from '../sides/provision/provision.ts';
+import { roundTimeoutMs } from '../sides/side.ts';
+import { median, rounded } from '../statistics.ts';
 
 /** Limits each member to 4 nodes per second, so that the helper is the limit even on a busy machine. */
 const slowHelper = {

@@ -1,13 +1,13 @@
 // The `cost` benchmark: counts the whole work of a provisioning, an update and a renewal, until the nodes only check in.
 
 import { readFileSync, writeFileSync } from 'node:fs';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import type { BenchOptions } from '../options.js';
-import { UsageMeter } from '../process/usage.js';
-import { alternate } from '../sides/alternate.js';
-import { callInstruments, enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.js';
-import { Site, services } from '../site/site.js';
-import { median, rounded } from '../statistics.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import type { BenchOptions } from '../options.ts';
+import { UsageMeter } from '../process/usage.ts';
+import { alternate } from '../sides/alternate.ts';
+import { callInstruments, enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.ts';
+import { Site, services } from '../site/site.ts';
+import { median, rounded } from '../statistics.ts';
 
 /**
  * Discovery's intervals and the nodes' ten minutes of repeats are shortened by this factor. That keeps the counts, unless

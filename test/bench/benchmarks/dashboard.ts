@@ -3,14 +3,14 @@
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import type { Browser } from 'playwright-core';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { launchChromium } from '../../browser/chromium.js';
-import { connectionFlags, startUiProcess } from '../../browser/ui-process.js';
-import { seedRecords } from '../fleet/seed-records.js';
-import { dispose, prepareStack } from '../fleet/stack.js';
-import type { BenchOptions } from '../options.js';
-import { UsageMeter } from '../process/usage.js';
-import { median, rounded } from '../statistics.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { launchChromium } from '../../browser/chromium.ts';
+import { connectionFlags, startUiProcess } from '../../browser/ui-process.ts';
+import { seedRecords } from '../fleet/seed-records.ts';
+import { dispose, prepareStack } from '../fleet/stack.ts';
+import type { BenchOptions } from '../options.ts';
+import { UsageMeter } from '../process/usage.ts';
+import { median, rounded } from '../statistics.ts';
 
 export interface DashboardResult {
   readonly records: number;

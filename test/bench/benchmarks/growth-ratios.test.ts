@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { withRatios } from './growth-ratios.js';
+import { withRatios } from './growth-ratios.ts';
 
 function fleet(nodes: number, discovery: number, provisioner: number) {
   return { nodes, cpuMsPerNode: { discovery, provisioner } };

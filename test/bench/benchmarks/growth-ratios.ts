@@ -1,6 +1,6 @@
 // Compares CPU time per node between the largest fleet and each smaller one.
 
-import { median, rounded } from '../statistics.js';
+import { median, rounded } from '../statistics.ts';
 
 interface Measured {
   readonly nodes: number;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseBenchOptions } from '../options.js';
-import { fleetsOf } from './growth.js';
+import { parseBenchOptions } from '../options.ts';
+import { fleetsOf } from './growth.ts';
 
 test.each([
   { flags: [], withinMs: { 1000: 1_200, 5000: 6_000, 20000: 24_000, 50000: 60_000 } },

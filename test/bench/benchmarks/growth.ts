@@ -1,13 +1,13 @@
 // The `growth` benchmark: CPU time per node, peak memory and idle memory for fleets of increasing size.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import type { BenchOptions, FleetOptions } from '../options.js';
-import type { Usage, UsageMeter } from '../process/usage.js';
-import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.js';
-import { rounded } from '../statistics.js';
-import { type RatioOfCpu, withRatios } from './growth-ratios.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import type { BenchOptions, FleetOptions } from '../options.ts';
+import type { Usage, UsageMeter } from '../process/usage.ts';
+import { type Provisioned, type ProvisionFigures, withProvisioned } from '../sides/provision/provision.ts';
+import { rounded } from '../statistics.ts';
+import { type RatioOfCpu, withRatios } from './growth-ratios.ts';
 
 export interface GrowthResult
   extends IdleMemory,

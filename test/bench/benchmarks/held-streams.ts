@@ -1,11 +1,11 @@
 // The `streams` benchmark: measures the CPU that discovery spends on configured nodes that keep their streams open.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import type { BenchOptions } from '../options.js';
-import { UsageMeter } from '../process/usage.js';
-import { Site, services } from '../site/site.js';
-import { median, rounded } from '../statistics.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import type { BenchOptions } from '../options.ts';
+import { UsageMeter } from '../process/usage.ts';
+import { Site, services } from '../site/site.ts';
+import { median, rounded } from '../statistics.ts';
 
 /** V8 collects the garbage of the provisioning within this time. */
 const settleMs = 60_000;

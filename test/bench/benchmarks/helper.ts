@@ -1,12 +1,12 @@
 // The `helper` benchmark: compares helpers run by the provisioner's code (`product`) with the same programs run
 // directly (`alone`), and measures the effect of a large parent process (`laden`).
 
-import { type HelperKind, helperKinds, modeOf } from '../fleet/helper.js';
-import type { BenchOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import { descendantsOf, UsageMeter } from '../process/usage.js';
-import type { HelperLoadPlan, HelperLoadResult } from '../programs/helper-load.js';
-import { median, rounded } from '../statistics.js';
+import { type HelperKind, helperKinds, modeOf } from '../fleet/helper.ts';
+import type { BenchOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import { descendantsOf, UsageMeter } from '../process/usage.ts';
+import type { HelperLoadPlan, HelperLoadResult } from '../programs/helper-load.ts';
+import { median, rounded } from '../statistics.ts';
 
 export interface HelperFigures {
   readonly helper: HelperKind;

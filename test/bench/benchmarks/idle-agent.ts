@@ -5,15 +5,15 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import type { buildPackages } from '../../../packaging/agent/archives.js';
-import { inspectRuntime } from '../../../packaging/agent/runtime.js';
-import type { BenchOptions } from '../options.js';
-import { trafficTo } from '../process/traffic.js';
-import { privateMiB } from '../process/usage.js';
-import { Site, services } from '../site/site.js';
-import { rounded } from '../statistics.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import type { buildPackages } from '../../../packaging/agent/archives.ts';
+import { inspectRuntime } from '../../../packaging/agent/runtime.ts';
+import type { BenchOptions } from '../options.ts';
+import { trafficTo } from '../process/traffic.ts';
+import { privateMiB } from '../process/usage.ts';
+import { Site, services } from '../site/site.ts';
+import { rounded } from '../statistics.ts';
 
 /** V8 returns the memory of the provisioning within this time. */
 const settleMs = 60_000;

@@ -1,14 +1,14 @@
 // The `overload` benchmark: a whole fleet reports at once, one connection per report, and then each service has an
 // outage. Shows whether discovery paces the fleet and stays responsive to other clients.
 
-import { Stack } from '../../../cli/demo/launch/stack.js';
-import { helperSettings } from '../fleet/helper.js';
-import { dispose } from '../fleet/stack.js';
-import type { BenchOptions } from '../options.js';
-import { ReportingFleet } from '../overload/fleet.js';
-import { Observer } from '../overload/observer.js';
-import type { Phase, TimeSeries } from '../overload/phase.js';
-import { type Verdict, verdictOf } from '../overload/verdict.js';
+import { Stack } from '../../../cli/demo/launch/stack.ts';
+import { helperSettings } from '../fleet/helper.ts';
+import { dispose } from '../fleet/stack.ts';
+import type { BenchOptions } from '../options.ts';
+import { ReportingFleet } from '../overload/fleet.ts';
+import { Observer } from '../overload/observer.ts';
+import type { Phase, TimeSeries } from '../overload/phase.ts';
+import { type Verdict, verdictOf } from '../overload/verdict.ts';
 
 export interface OverloadResult {
   /** The figures of each phase and the overall verdict. */

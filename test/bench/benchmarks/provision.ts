@@ -1,13 +1,13 @@
 // The `provision` benchmark: compares the services with `bare`. The two sides alternate, so that changes in machine
 // speed affect both equally.
 
-import { personasOf } from '../../../services/mock-node/personas/assignment.js';
-import { parseWeights } from '../../../services/mock-node/personas/weights.js';
-import type { BenchOptions } from '../options.js';
-import { runBare } from '../sides/bare/bare.js';
-import { type ProvisionFigures, runProvision } from '../sides/provision/provision.js';
-import type { SideFigures } from '../sides/side.js';
-import { median, rounded } from '../statistics.js';
+import { personasOf } from '../../../services/mock-node/personas/assignment.ts';
+import { parseWeights } from '../../../services/mock-node/personas/weights.ts';
+import type { BenchOptions } from '../options.ts';
+import { runBare } from '../sides/bare/bare.ts';
+import { type ProvisionFigures, runProvision } from '../sides/provision/provision.ts';
+import type { SideFigures } from '../sides/side.ts';
+import { median, rounded } from '../statistics.ts';
 
 export interface Round {
   readonly bare?: SideFigures;

@@ -5,13 +5,13 @@ import { appendFileSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import type { BenchOptions } from '../options.js';
-import { lowerPriority } from '../process/priority.js';
-import { type Usage, UsageMeter } from '../process/usage.js';
-import { type NodeGroup, type Simulator, Site, services } from '../site/site.js';
-import { tmpfsDirectory } from '../soak/fleet/tmpfs.js';
-import { rounded } from '../statistics.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import type { BenchOptions } from '../options.ts';
+import { lowerPriority } from '../process/priority.ts';
+import { type Usage, UsageMeter } from '../process/usage.ts';
+import { type NodeGroup, type Simulator, Site, services } from '../site/site.ts';
+import { tmpfsDirectory } from '../soak/fleet/tmpfs.ts';
+import { rounded } from '../statistics.ts';
 
 /** The default of `max_streams`. Further nodes would wait for a place, and pay a handshake for each attempt. */
 const waveSize = 2_000;

@@ -1,13 +1,13 @@
 // The `registry` benchmark: discovery's report throughput and memory per registered node.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { dispose, prepareStack } from '../fleet/stack.js';
-import type { BenchOptions, FleetOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import { type Components, type Usage, UsageMeter } from '../process/usage.js';
-import type { StormPlan } from '../programs/report-storm.js';
-import { rounded } from '../statistics.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { dispose, prepareStack } from '../fleet/stack.ts';
+import type { BenchOptions, FleetOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import { type Components, type Usage, UsageMeter } from '../process/usage.ts';
+import type { StormPlan } from '../programs/report-storm.ts';
+import { rounded } from '../statistics.ts';
 
 export interface RegistryResult {
   readonly nodes: number;

@@ -3,15 +3,15 @@
 import { chmodSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { messageOf } from '../../../shared/errors.js';
-import { PostgresServer } from '../../support/postgres/server.js';
-import type { BenchOptions } from '../options.js';
-import { type Components, descendantsOf, UsageMeter } from '../process/usage.js';
-import { Members } from '../site/members.js';
-import { Site } from '../site/site.js';
-import { addRows, storeNodes } from '../site/stored-nodes.js';
-import { rounded } from '../statistics.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { messageOf } from '../../../shared/errors.ts';
+import { PostgresServer } from '../../support/postgres/server.ts';
+import type { BenchOptions } from '../options.ts';
+import { type Components, descendantsOf, UsageMeter } from '../process/usage.ts';
+import { Members } from '../site/members.ts';
+import { Site } from '../site/site.ts';
+import { addRows, storeNodes } from '../site/stored-nodes.ts';
+import { rounded } from '../statistics.ts';
 
 type Figures = Readonly<Record<string, number | string>>;
 

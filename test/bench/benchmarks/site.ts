@@ -1,15 +1,15 @@
 // The `site` benchmark: compares the services' CPU time on a site from `slipway init` with the floor, a minimal
 // implementation that makes the same handshakes, calls and signatures. The sides alternate.
 
-import type { BenchOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import { AnonMemoryPeaks, type Components, UsageMeter } from '../process/usage.js';
-import { alternate } from '../sides/alternate.js';
-import { enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.js';
-import type { FloorPlan } from '../site/floor.js';
-import { enableProfiling, startProfiles, type TopEntries } from '../site/profiles.js';
-import { Site, services } from '../site/site.js';
-import { median, rounded } from '../statistics.js';
+import type { BenchOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import { AnonMemoryPeaks, type Components, UsageMeter } from '../process/usage.ts';
+import { alternate } from '../sides/alternate.ts';
+import { enableInstruments, type Figures, perNode, totalCounts } from '../site/counts.ts';
+import type { FloorPlan } from '../site/floor.ts';
+import { enableProfiling, startProfiles, type TopEntries } from '../site/profiles.ts';
+import { Site, services } from '../site/site.ts';
+import { median, rounded } from '../statistics.ts';
 
 interface Side {
   readonly seconds: number;

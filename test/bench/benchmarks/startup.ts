@@ -1,10 +1,10 @@
 // The `startup` benchmark: measures the CPU time of each service until it is ready, and that of `slipway status`.
 
-import type { BenchOptions } from '../options.js';
-import { UsageMeter } from '../process/usage.js';
-import { alternate } from '../sides/alternate.js';
-import { Site, services } from '../site/site.js';
-import { median, rounded } from '../statistics.js';
+import type { BenchOptions } from '../options.ts';
+import { UsageMeter } from '../process/usage.ts';
+import { alternate } from '../sides/alternate.ts';
+import { Site, services } from '../site/site.ts';
+import { median, rounded } from '../statistics.ts';
 
 const programs = [...services, 'status'] as const;
 

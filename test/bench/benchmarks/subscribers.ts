@@ -1,14 +1,14 @@
 // The `subscribers` benchmark: provisions a fleet at full speed with (`watched`) and without (`alone`) event
 // subscribers, and measures their CPU overhead and delivery lag.
 
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
-import type { BenchOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import { type Provisioned, runProvision, withProvisioned } from '../sides/provision/provision.js';
-import type { SideFigures } from '../sides/side.js';
-import { median, rounded } from '../statistics.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import type { LagReport } from '../../fleets/subscribers/subscriber-pool.ts';
+import type { BenchOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import { type Provisioned, runProvision, withProvisioned } from '../sides/provision/provision.ts';
+import type { SideFigures } from '../sides/side.ts';
+import { median, rounded } from '../statistics.ts';
 
 interface Sides {
   readonly alone: number;

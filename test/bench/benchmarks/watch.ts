@@ -3,13 +3,13 @@
 
 import { mkdirSync } from 'node:fs';
 import { setTimeout as wait } from 'node:timers/promises';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { LagReport } from '../../fleets/subscribers/subscriber-pool.js';
-import type { BenchOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import { type Usage, UsageMeter } from '../process/usage.js';
-import { rounded } from '../statistics.js';
-import { measureSubscribers, type SubscribersResult } from './subscribers.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { LagReport } from '../../fleets/subscribers/subscriber-pool.ts';
+import type { BenchOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import { type Usage, UsageMeter } from '../process/usage.ts';
+import { rounded } from '../statistics.ts';
+import { measureSubscribers, type SubscribersResult } from './subscribers.ts';
 
 export interface WatchResult {
   readonly subscribers: number;

@@ -4,8 +4,8 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
 
 export const helperKinds = [
   'exec-sh',

@@ -2,13 +2,13 @@
 
 import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { applyEvent, type RecordedEvent } from '../../../services/provisioner/state/records/apply-event.js';
-import { openRecordJournal } from '../../../services/provisioner/state/store/local/record-journal.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { nodeRecord } from '../../support/node-records.js';
-import { sampleEvents } from '../../support/provisioning-events.js';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { applyEvent, type RecordedEvent } from '../../../services/provisioner/state/records/apply-event.ts';
+import { openRecordJournal } from '../../../services/provisioner/state/store/local/record-journal.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { nodeRecord } from '../../support/node-records.ts';
+import { sampleEvents } from '../../support/provisioning-events.ts';
 
 /** Every twentieth node has failed, and the others are confirmed. */
 export async function seedRecords(dataDir: string, nodes: number): Promise<void> {

@@ -2,9 +2,9 @@
 
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { Stack } from '../../../cli/demo/launch/stack.js';
-import type { FleetOptions } from '../options.js';
-import { helperSettings } from './helper.js';
+import { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { FleetOptions } from '../options.ts';
+import { helperSettings } from './helper.ts';
 
 /** High enough for discovery to accept every report when a whole fleet starts at once. */
 const reportsPerSecond = 100_000;

@@ -2,10 +2,10 @@
 // in-memory disks, so that disk speed does not affect the results.
 
 import { join } from 'node:path';
-import { type Samples, scrape } from '../../../cli/demo/launch/scrape.js';
-import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { FleetOptions } from '../options.js';
+import { type Samples, scrape } from '../../../cli/demo/launch/scrape.ts';
+import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { FleetOptions } from '../options.ts';
 
 export interface RunningSwarm {
   readonly pid: number;

@@ -2,8 +2,8 @@
 // before reading replies that had already arrived, and retry forever. Real nodes do not share a CPU.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Clock } from '../../../shared/async/clock.js';
-import { CoarseClock } from '../../support/fakes/coarse-clock.js';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { CoarseClock } from '../../support/fakes/coarse-clock.ts';
 
 const everyMs = 20;
 

@@ -2,11 +2,11 @@
 
 import { constants, setPriority } from 'node:os';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { FleetOptions } from '../options.js';
-import { Program } from '../process/program.js';
-import type { FleetPlan } from '../programs/reporting-fleet.js';
-import type { ReportCounts } from './report-counter.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { FleetOptions } from '../options.ts';
+import { Program } from '../process/program.ts';
+import type { FleetPlan } from '../programs/reporting-fleet.ts';
+import type { ReportCounts } from './report-counter.ts';
 
 /** Each node may have one connection open. */
 const nodesPerProcess = 12_500;

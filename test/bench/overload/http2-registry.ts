@@ -10,13 +10,13 @@ import {
 import { connect as connectPlain } from 'node:net';
 import { connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { Metadata, status } from '@grpc/grpc-js';
-import { type ReportCredentials, reportRequest } from '../../../shared/agent/reports/registry-client.js';
-import type { Registry, Report } from '../../../shared/agent/reports/report.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { fromServiceError, RpcError } from '../../../shared/grpc/errors.js';
-import { fromDuration } from '../../../shared/grpc/time.js';
-import { parseHostPort } from '../../../shared/net/addresses.js';
+import { type ReportCredentials, reportRequest } from '../../../shared/agent/reports/registry-client.ts';
+import type { Registry, Report } from '../../../shared/agent/reports/report.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { NodeRegistryServiceService } from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { fromServiceError, RpcError } from '../../../shared/grpc/errors.ts';
+import { fromDuration } from '../../../shared/grpc/time.ts';
+import { parseHostPort } from '../../../shared/net/addresses.ts';
 
 /** Same as the mock node's report timeout. */
 const timeoutMs = 5_000;

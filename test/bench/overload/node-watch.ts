@@ -5,7 +5,7 @@ import {
   type NodeDiscoveryServiceClient,
   NodeEventType,
   type WatchNodesResponse,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
 
 export interface WatchStatus {
   /** Number of expired leases. */

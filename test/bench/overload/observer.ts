@@ -1,12 +1,12 @@
 // Observes a stack under load, one phase at a time.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { Program } from '../process/program.js';
-import { type Usage, UsageMeter } from '../process/usage.js';
-import type { ProbePlan, ProbeResults } from '../programs/probes.js';
-import type { ReportingFleet } from './fleet.js';
-import { type Phase, phaseOf, type TimeSeries, timeSeriesOf } from './phase.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { Program } from '../process/program.ts';
+import { type Usage, UsageMeter } from '../process/usage.ts';
+import type { ProbePlan, ProbeResults } from '../programs/probes.ts';
+import type { ReportingFleet } from './fleet.ts';
+import { type Phase, phaseOf, type TimeSeries, timeSeriesOf } from './phase.ts';
 
 export interface ObserverOptions {
   readonly stack: Stack;

@@ -1,9 +1,9 @@
 // Computes the figures for one phase of the overload benchmark.
 
-import type { Usage } from '../process/usage.js';
-import type { ProbeResults } from '../programs/probes.js';
-import { rounded } from '../statistics.js';
-import type { ReportCounts } from './report-counter.js';
+import type { Usage } from '../process/usage.ts';
+import type { ProbeResults } from '../programs/probes.ts';
+import { rounded } from '../statistics.ts';
+import type { ReportCounts } from './report-counter.ts';
 
 /** Bucket width of a {@link TimeSeries}. */
 const stepSeconds = 5;

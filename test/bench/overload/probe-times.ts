@@ -1,6 +1,6 @@
 // Collects latency statistics for one repeated probe call.
 
-import { percentile } from '../statistics.js';
+import { percentile } from '../statistics.ts';
 
 export interface Times {
   readonly count: number;

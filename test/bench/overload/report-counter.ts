@@ -1,9 +1,9 @@
 // Counts the reports of many nodes and their results.
 
 import { monitorEventLoopDelay } from 'node:perf_hooks';
-import type { Registry } from '../../../shared/agent/reports/report.js';
-import { RpcError, statusName } from '../../../shared/grpc/errors.js';
-import type { Elapsed } from './fleet-clock.js';
+import type { Registry } from '../../../shared/agent/reports/report.ts';
+import { RpcError, statusName } from '../../../shared/grpc/errors.ts';
+import type { Elapsed } from './fleet-clock.ts';
 
 /** Counts for the interval since the previous sample. */
 export interface ReportCounts {

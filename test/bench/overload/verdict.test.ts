@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Phase, peaksOf } from './phase.js';
-import type { Times } from './probe-times.js';
-import { verdictOf } from './verdict.js';
+import { type Phase, peaksOf } from './phase.ts';
+import type { Times } from './probe-times.ts';
+import { verdictOf } from './verdict.ts';
 
 const answered: Times = { count: 10, failed: 0, late: 0, p50: 5, p99: 20, max: 30 };
 

@@ -1,8 +1,8 @@
 // Summarises the phases of the overload benchmark.
 
-import type { ProbeName } from '../programs/probes.js';
-import type { Phase } from './phase.js';
-import { maxLatencyMs } from './probe-times.js';
+import type { ProbeName } from '../programs/probes.ts';
+import type { Phase } from './phase.ts';
+import { maxLatencyMs } from './probe-times.ts';
 
 export interface Verdict {
   /** Each service's slowest probe and the number of failed probes, excluding that service's own outage. */

@@ -1,8 +1,8 @@
 // Reads the CPU time and memory use of processes from /proc, and finds and kills child processes.
 
 import { readdirSync, readFileSync } from 'node:fs';
-import { until } from '../../../cli/demo/launch/until.js';
-import { rounded } from '../statistics.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { rounded } from '../statistics.ts';
 
 /** Linux reports CPU time in hundredths of a second (USER_HZ). */
 const tickMs = 10;

@@ -1,12 +1,12 @@
 // Usage: bare-client.ts PLAN. Makes the calls of a run with grpc-js alone on each node that reports to the bare
 // registry. Prints READY with the PIDs of its child processes, and finally the result as JSON.
 
-import { useGroups } from '../../../shared/tls/groups.js';
-import type { HelperKind } from '../fleet/helper.js';
-import { bareCalls, type CallsPlan, type ReportedNode } from '../sides/bare/calls.js';
-import { BareHelper } from '../sides/bare/helper.js';
-import { Registry } from '../sides/bare/registry.js';
-import type { RegistryPlan } from './bare-registry.js';
+import { useGroups } from '../../../shared/tls/groups.ts';
+import type { HelperKind } from '../fleet/helper.ts';
+import { bareCalls, type CallsPlan, type ReportedNode } from '../sides/bare/calls.ts';
+import { BareHelper } from '../sides/bare/helper.ts';
+import { Registry } from '../sides/bare/registry.ts';
+import type { RegistryPlan } from './bare-registry.ts';
 
 export interface ClientPlan {
   readonly nodes: number;

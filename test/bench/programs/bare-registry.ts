@@ -8,8 +8,8 @@ import {
   NodeRegistryServiceService,
   NodeReport,
   ReportType,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { toDuration } from '../../../shared/grpc/time.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
 
 export interface RegistryPlan {
   readonly port: number;

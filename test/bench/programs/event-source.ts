@@ -4,14 +4,14 @@
 
 import { createInterface } from 'node:readline';
 import { setTimeout as wait } from 'node:timers/promises';
-import { eventEncoder } from '../../../services/provisioner/api/convert-event.js';
-import { provisioningEventService } from '../../../services/provisioner/api/events-service.js';
-import { EventLog } from '../../../services/provisioner/state/events/log/event-log.js';
-import { openStore } from '../../../services/provisioner/state/store/local/open.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { startServer } from '../../../shared/grpc/server/server.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { sampleEvents } from '../../support/provisioning-events.js';
+import { eventEncoder } from '../../../services/provisioner/api/convert-event.ts';
+import { provisioningEventService } from '../../../services/provisioner/api/events-service.ts';
+import { EventLog } from '../../../services/provisioner/state/events/log/event-log.ts';
+import { openStore } from '../../../services/provisioner/state/store/local/open.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { startServer } from '../../../shared/grpc/server/server.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { sampleEvents } from '../../support/provisioning-events.ts';
 
 const everyMs = 10;
 /** Publishing pauses while this many bytes are uncommitted. */

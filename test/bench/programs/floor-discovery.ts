@@ -5,8 +5,8 @@
 import { hash, type KeyObject, randomBytes, X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import { Server, ServerCredentials, type ServerWritableStream } from '@grpc/grpc-js';
-import { NodeStream, type Tunnel } from '../../../services/discovery/call-home/node-stream.js';
-import { systemClock } from '../../../shared/async/clock.js';
+import { NodeStream, type Tunnel } from '../../../services/discovery/call-home/node-stream.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
 import {
   type CallHomeRequest,
   type CallHomeServiceServer,
@@ -14,16 +14,16 @@ import {
   type NodeTunnelServiceServer,
   NodeTunnelServiceService,
   type OpenTunnelRequest,
-} from '../../../shared/gen/slipway/discovery/v1/call_home.js';
+} from '../../../shared/gen/slipway/discovery/v1/call_home.ts';
 import {
   NodeReport,
   type ReportRequest,
   ReportType,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
-import { verifyReport, verifyStreamProof } from '../../../shared/trust/report-envelope.js';
-import { type FloorEvent, floorService, startFloor } from '../site/floor.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import { verifyReport, verifyStreamProof } from '../../../shared/trust/report-envelope.ts';
+import { type FloorEvent, floorService, startFloor } from '../site/floor.ts';
 
 /** Discovery's defaults. */
 /** As in a site from `slipway init`. */

@@ -15,27 +15,27 @@ import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, credentials, Metadata, type MethodDefinition } from '@grpc/grpc-js';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { Tunnels } from '../../../services/provisioner/cycle/node-client/tunnels.js';
-import { instanceChannelOptions } from '../../../services/provisioner/cycle/sightings/instance-channel.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { Tunnels } from '../../../services/provisioner/cycle/node-client/tunnels.ts';
+import { instanceChannelOptions } from '../../../services/provisioner/cycle/sightings/instance-channel.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { ReportType } from '../../../shared/gen/slipway/discovery/v1/registry.ts';
 import {
   NodeAgentServiceService as agent,
   ConfigureRequest,
-} from '../../../shared/gen/slipway/node/v1/node.js';
-import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { DirectConnection } from '../../../shared/grpc/client/direct/connection.js';
-import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import { verifyChallenge } from '../../../shared/trust/challenge.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
-import { proof } from '../../../shared/trust/proof.js';
-import { tunnelAuthority } from '../../../shared/tunnel/protocol.js';
-import { type FloorEvent, floorService, startFloor } from '../site/floor.js';
+} from '../../../shared/gen/slipway/node/v1/node.ts';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { DirectConnection } from '../../../shared/grpc/client/direct/connection.ts';
+import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import { verifyChallenge } from '../../../shared/trust/challenge.ts';
+import { verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import { proof } from '../../../shared/trust/proof.ts';
+import { tunnelAuthority } from '../../../shared/tunnel/protocol.ts';
+import { type FloorEvent, floorService, startFloor } from '../site/floor.ts';
 
 const timeoutMs = 60_000;
 const validForMs = 30 * 86_400_000;

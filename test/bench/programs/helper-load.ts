@@ -3,14 +3,14 @@
 
 import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
-import { createHelper } from '../../../services/provisioner/content/helper/site-helper.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { commandOf, type HelperKind, modeOf, sampleInput } from '../fleet/helper.js';
-import { BareCoprocesses } from '../sides/bare/coprocesses.js';
-import { BareHelper } from '../sides/bare/helper.js';
-import { percentile } from '../statistics.js';
+import { createHelper } from '../../../services/provisioner/content/helper/site-helper.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { commandOf, type HelperKind, modeOf, sampleInput } from '../fleet/helper.ts';
+import { BareCoprocesses } from '../sides/bare/coprocesses.ts';
+import { BareHelper } from '../sides/bare/helper.ts';
+import { percentile } from '../statistics.ts';
 
 export interface HelperLoadPlan {
   readonly side: 'alone' | 'product';

@@ -3,15 +3,15 @@
 
 import { createInterface } from 'node:readline';
 import { Client, credentials } from '@grpc/grpc-js';
-import { scrape } from '../../../cli/demo/launch/scrape.js';
-import { NodeDiscoveryServiceClient } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { NodeWatch, type WatchStatus } from '../overload/node-watch.js';
-import { ProbeTimes, type Times } from '../overload/probe-times.js';
-import { operatorFiles } from '../sides/provision/connections.js';
+import { scrape } from '../../../cli/demo/launch/scrape.ts';
+import { NodeDiscoveryServiceClient } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import { NodeWatch, type WatchStatus } from '../overload/node-watch.ts';
+import { ProbeTimes, type Times } from '../overload/probe-times.ts';
+import { operatorFiles } from '../sides/provision/connections.ts';
 
 export interface ProbePlan {
   /** host:port of discovery's consumer listener and of the provisioner. */

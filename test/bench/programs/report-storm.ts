@@ -3,14 +3,14 @@
 
 import { randomUUID } from 'node:crypto';
 import { createInterface } from 'node:readline';
-import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.js';
-import { Registries } from '../../../services/mock-node/boot/registries.js';
-import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
-import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { Report } from '../../../shared/agent/reports/report.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { newBootId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
+import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.ts';
+import { Registries } from '../../../services/mock-node/boot/registries.ts';
+import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.ts';
+import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import type { Report } from '../../../shared/agent/reports/report.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { newBootId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
 
 export interface StormPlan {
   /** host:port of discovery's node listener. */

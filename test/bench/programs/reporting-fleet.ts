@@ -7,18 +7,18 @@ import { createServer, type Server } from 'node:net';
 import { createInterface } from 'node:readline';
 import { setImmediate as yieldToEventLoop } from 'node:timers/promises';
 import { createServer as createTlsServer } from 'node:tls';
-import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.js';
-import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.js';
-import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import type { Registry } from '../../../shared/agent/reports/report.js';
-import { Reporter } from '../../../shared/agent/reports/reporter.js';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import { newBootId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { useGroups } from '../../../shared/tls/groups.js';
-import { FleetClock } from '../overload/fleet-clock.js';
-import { Http2Registry } from '../overload/http2-registry.js';
-import { ReportCounter } from '../overload/report-counter.js';
+import { readNodeSecrets } from '../../../services/mock-node/boot/credential-files.ts';
+import { identityOf, loopbackHost } from '../../../services/mock-node/swarm/names.ts';
+import { type BootCertificate, newBootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import type { Registry } from '../../../shared/agent/reports/report.ts';
+import { Reporter } from '../../../shared/agent/reports/reporter.ts';
+import { type Clock, systemClock } from '../../../shared/async/clock.ts';
+import { newBootId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { useGroups } from '../../../shared/tls/groups.ts';
+import { FleetClock } from '../overload/fleet-clock.ts';
+import { Http2Registry } from '../overload/http2-registry.ts';
+import { ReportCounter } from '../overload/report-counter.ts';
 
 export interface FleetPlan {
   /** host:port of discovery's node listener. */

@@ -1,8 +1,8 @@
 // The figures that both sides of a comparison report: `bare` (grpc-js alone) and `provision` (the services).
 
-import type { Samples } from '../../../cli/demo/launch/scrape.js';
-import type { Usage } from '../process/usage.js';
-import { percentile, rounded } from '../statistics.js';
+import type { Samples } from '../../../cli/demo/launch/scrape.ts';
+import type { Usage } from '../process/usage.ts';
+import { percentile, rounded } from '../statistics.ts';
 
 /** Unix times in milliseconds. */
 export interface Times {

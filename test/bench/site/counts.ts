@@ -5,7 +5,7 @@ import { get } from 'node:http';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { rounded } from '../statistics.js';
+import { rounded } from '../statistics.ts';
 
 export type Figures = Record<string, number>;
 

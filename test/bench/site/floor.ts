@@ -3,9 +3,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MethodDefinition } from '@grpc/grpc-js';
-import { siteDirectories } from '../../../cli/site/file-table.js';
-import { useGroups } from '../../../shared/tls/groups.js';
-import type { Site } from './site.js';
+import { siteDirectories } from '../../../cli/site/file-table.ts';
+import { useGroups } from '../../../shared/tls/groups.ts';
+import type { Site } from './site.ts';
 
 export interface FloorPlan extends Pick<Site, 'directory' | 'ports'> {
   readonly groups: readonly string[];

@@ -3,13 +3,13 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { isReady } from '../../../cli/demo/launch/scrape.js';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { connect } from '../../../client/index.js';
-import { shareOf } from '../../../services/provisioner/cluster/placement.js';
-import { type Components, runnableMs } from '../process/usage.js';
-import type { Site } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { isReady } from '../../../cli/demo/launch/scrape.ts';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { connect } from '../../../client/index.ts';
+import { shareOf } from '../../../services/provisioner/cluster/placement.ts';
+import { type Components, runnableMs } from '../process/usage.ts';
+import type { Site } from './site.ts';
 
 /** The members are idle if each main thread runs, or waits for a core, for less than this share of the time. */
 const idle = { share: 0.2, forMs: 3_000 };

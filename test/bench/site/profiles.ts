@@ -4,8 +4,8 @@ import { copyFileSync, existsSync, mkdirSync, readFileSync } from 'node:fs';
 import type { Profiler } from 'node:inspector';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { rounded } from '../statistics.js';
-import { type Site, services } from './site.js';
+import { rounded } from '../statistics.ts';
+import { type Site, services } from './site.ts';
 
 /** For each service, the five functions with the most self time, in percent of the time that it was not idle. */
 export type TopEntries = Record<string, Record<string, number>>;

@@ -6,19 +6,19 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { promisify } from 'node:util';
 import { parseDocument } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import { isReady, scrape } from '../../../cli/demo/launch/scrape.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import { isReady, scrape } from '../../../cli/demo/launch/scrape.ts';
 import {
   type launch,
   ServiceEndedError,
   type ServiceProcess,
-} from '../../../cli/demo/launch/service-process.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { siteDirectories, sitePaths } from '../../../cli/site/file-table.js';
-import type { Components } from '../process/usage.js';
-import { roundTimeoutMs } from '../sides/side.js';
+} from '../../../cli/demo/launch/service-process.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { siteDirectories, sitePaths } from '../../../cli/site/file-table.ts';
+import type { Components } from '../process/usage.ts';
+import { roundTimeoutMs } from '../sides/side.ts';
 
 export const services = ['discovery', 'provisioner'] as const;
 

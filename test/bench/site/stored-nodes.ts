@@ -2,14 +2,14 @@
 
 import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { stringify } from 'yaml';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { ProfileFiles } from '../../../services/provisioner/content/profiles/files.js';
-import { loadProfiles } from '../../../services/provisioner/content/profiles/load.js';
-import { evaluateProfiles } from '../../../services/provisioner/content/profiles/profile-set.js';
-import { JournalFile } from '../../../services/provisioner/state/store/local/journal-file.js';
-import { digestsOf } from '../../../services/provisioner/updates/deliveries/digests.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import type { Site } from './site.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { ProfileFiles } from '../../../services/provisioner/content/profiles/files.ts';
+import { loadProfiles } from '../../../services/provisioner/content/profiles/load.ts';
+import { evaluateProfiles } from '../../../services/provisioner/content/profiles/profile-set.ts';
+import { JournalFile } from '../../../services/provisioner/state/store/local/journal-file.ts';
+import { digestsOf } from '../../../services/provisioner/updates/deliveries/digests.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import type { Site } from './site.ts';
 
 interface Line {
   readonly record?: { readonly identity: string };

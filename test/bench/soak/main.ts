@@ -4,16 +4,16 @@
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { optionsOrExit } from '../command-line.js';
-import { killDescendantsOf } from '../process/usage.js';
-import { newStamp } from '../stamp.js';
-import { tmpfsDirectory } from './fleet/tmpfs.js';
-import { checkFile, parseSoakOptions, usage } from './options.js';
-import { planOf } from './plan.js';
-import type { Sample } from './samples/sample.js';
-import { soak } from './soak.js';
-import { rulesOf } from './verdict/rules.js';
-import { formatTable, isFlat, verdictsOf } from './verdict/verdicts.js';
+import { optionsOrExit } from '../command-line.ts';
+import { killDescendantsOf } from '../process/usage.ts';
+import { newStamp } from '../stamp.ts';
+import { tmpfsDirectory } from './fleet/tmpfs.ts';
+import { checkFile, parseSoakOptions, usage } from './options.ts';
+import { planOf } from './plan.ts';
+import type { Sample } from './samples/sample.ts';
+import { soak } from './soak.ts';
+import { rulesOf } from './verdict/rules.ts';
+import { formatTable, isFlat, verdictsOf } from './verdict/verdicts.ts';
 
 const options = optionsOrExit((args) => {
   const parsed = parseSoakOptions(args);

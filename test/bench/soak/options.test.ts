@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { UsageError } from '../command-line.js';
-import { checkFile, parseSoakOptions } from './options.js';
+import { UsageError } from '../command-line.ts';
+import { checkFile, parseSoakOptions } from './options.ts';
 
 test('defaults to eight hours at five nodes per second', () => {
   const options = { durationMs: 28_800_000, rate: 5, file: undefined, keep: false };

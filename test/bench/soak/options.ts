@@ -2,7 +2,7 @@
 
 import { closeSync, openSync } from 'node:fs';
 import { parseArgs } from 'node:util';
-import { UsageError, usageErrorOf } from '../command-line.js';
+import { UsageError, usageErrorOf } from '../command-line.ts';
 
 export interface SoakOptions {
   readonly durationMs: number;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { historyGrowthMiB, planOf } from './plan.js';
+import { historyGrowthMiB, planOf } from './plan.ts';
 
 const minute = 60_000;
 const hour = 60 * minute;

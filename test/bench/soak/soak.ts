@@ -4,18 +4,18 @@ import { ok as assert } from 'node:assert';
 import { setMaxListeners } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ServiceEndedError } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { mintToken } from '../../../cli/demo/launch/trust.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { prepareInitStack, webProfile } from '../../support/e2e/init-stack.js';
-import { arrivals } from './fleet/arrivals.js';
-import { Rack } from './fleet/rack.js';
-import { Subscribers } from './fleet/subscribers.js';
-import type { Plan } from './plan.js';
-import { collect } from './samples/collect.js';
-import type { Sample } from './samples/sample.js';
-import { sampling } from './samples/sampling.js';
+import { ServiceEndedError } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { mintToken } from '../../../cli/demo/launch/trust.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { prepareInitStack, webProfile } from '../../support/e2e/init-stack.ts';
+import { arrivals } from './fleet/arrivals.ts';
+import { Rack } from './fleet/rack.ts';
+import { Subscribers } from './fleet/subscribers.ts';
+import type { Plan } from './plan.ts';
+import { collect } from './samples/collect.ts';
+import type { Sample } from './samples/sample.ts';
+import { sampling } from './samples/sampling.ts';
 
 export interface SoakPaths {
   /** Directory for configuration, logs and the event log. */

@@ -2,7 +2,7 @@
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { findImportProblems } from './rules.js';
+import { findImportProblems } from './rules.ts';
 
 const paths = ['cli', 'client', 'packaging', 'services', 'shared']
   .flatMap((root) => readdirSync(root, { recursive: true, encoding: 'utf8' }).map((name) => join(root, name)))

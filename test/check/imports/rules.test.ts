@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { findImportProblems } from './rules.js';
+import { findImportProblems } from './rules.ts';
 
 function problemsIn(sources: Record<string, string>): string[] {
   return findImportProblems(new Map(Object.entries(sources)));

@@ -3,7 +3,7 @@
 import { randomInt } from 'node:crypto';
 import { setTimeout as delay } from 'node:timers/promises';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 import {
   type Event,
   type Gap,
@@ -11,8 +11,8 @@ import {
   ProvisioningEventServiceClient,
   type WatchEventsRequest,
   type WatchEventsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { type ClusterMember, clientAs } from '../../support/e2e/cluster.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { type ClusterMember, clientAs } from '../../support/e2e/cluster.ts';
 
 export class RoamingSubscriber {
   /** Everything received, without any deduplication. */

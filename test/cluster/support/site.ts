@@ -5,16 +5,16 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { scrape } from '../../../cli/demo/launch/scrape.js';
-import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.js';
-import { ClusterMember } from '../../support/e2e/cluster.js';
-import { agentFlags, webProfile } from '../../support/e2e/init-stack.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import { FaultProxy } from '../../support/fault-proxy.js';
-import type { PostgresServer } from '../../support/postgres/server.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { scrape } from '../../../cli/demo/launch/scrape.ts';
+import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { schemaOf } from '../../../services/provisioner/state/store/postgres/database.ts';
+import { ClusterMember } from '../../support/e2e/cluster.ts';
+import { agentFlags, webProfile } from '../../support/e2e/init-stack.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import { FaultProxy } from '../../support/fault-proxy.ts';
+import type { PostgresServer } from '../../support/postgres/server.ts';
 
 /** Longer than the default, so that a busy machine does not look like a frozen member. */
 const lease = process.env.CLUSTER_LEASE ?? '5s';

@@ -5,12 +5,12 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { productVersion } from '../../../shared/telemetry/version.js';
-import { type ApiServer, hasKubernetes, startApiServer } from '../../support/kubernetes/api-server.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { probeKinds, type Secret, type Workload } from './objects.js';
-import { applySecrets, guide, Workstation } from './workstation.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { productVersion } from '../../../shared/telemetry/version.ts';
+import { type ApiServer, hasKubernetes, startApiServer } from '../../support/kubernetes/api-server.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { probeKinds, type Secret, type Workload } from './objects.ts';
+import { applySecrets, guide, Workstation } from './workstation.ts';
 
 const upgrade = 'helm upgrade --install slipway "$CHART" -f helm-values.yaml';
 

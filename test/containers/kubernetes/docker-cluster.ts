@@ -4,9 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { expect, onTestFinished } from 'vitest';
-import type { Secret, Service, Workload } from './objects.js';
-import { docker, Pod } from './pod.js';
-import { siteHost, type Workstation } from './workstation.js';
+import type { Secret, Service, Workload } from './objects.ts';
+import { docker, Pod } from './pod.ts';
+import { siteHost, type Workstation } from './workstation.ts';
 
 /** Reserved for tests of networks (RFC 2544). */
 const subnet = '198.18.74';

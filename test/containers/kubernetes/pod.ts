@@ -5,8 +5,8 @@ import { mkdirSync, mkdtempSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { expect } from 'vitest';
-import { type Container, type PodTemplate, probeKinds, type Secret } from './objects.js';
-import { createVolume, projectSecret } from './volumes.js';
+import { type Container, type PodTemplate, probeKinds, type Secret } from './objects.ts';
+import { createVolume, projectSecret } from './volumes.ts';
 
 /** Returns the command's standard output. */
 export async function docker(...args: readonly string[]): Promise<string> {

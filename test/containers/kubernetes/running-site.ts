@@ -4,11 +4,11 @@ import { randomBytes, X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { ApiServer } from '../../support/kubernetes/api-server.js';
-import { MovableClock } from '../../support/movable-clock.js';
-import { boot } from '../agent.js';
-import { DockerCluster } from './docker-cluster.js';
-import { applySecrets, guide, Workstation } from './workstation.js';
+import type { ApiServer } from '../../support/kubernetes/api-server.ts';
+import { MovableClock } from '../../support/movable-clock.ts';
+import { boot } from '../agent.ts';
+import { DockerCluster } from './docker-cluster.ts';
+import { applySecrets, guide, Workstation } from './workstation.ts';
 
 export const patiently = { timeout: 180_000, interval: 500 };
 export const nodes = ['web-1', 'web-2'] as const;

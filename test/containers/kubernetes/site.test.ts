@@ -7,14 +7,14 @@ import { connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { type ApiServer, hasKubernetes, startApiServer } from '../../support/kubernetes/api-server.js';
-import { PostgresServer } from '../../support/postgres/server.js';
-import { hasDocker } from '../compose.js';
-import { gateway } from './docker-cluster.js';
-import { docker } from './pod.js';
-import { nodes, patiently, RunningSite } from './running-site.js';
-import { guide } from './workstation.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { type ApiServer, hasKubernetes, startApiServer } from '../../support/kubernetes/api-server.ts';
+import { PostgresServer } from '../../support/postgres/server.ts';
+import { hasDocker } from '../compose.ts';
+import { gateway } from './docker-cluster.ts';
+import { docker } from './pod.ts';
+import { nodes, patiently, RunningSite } from './running-site.ts';
+import { guide } from './workstation.ts';
 
 /** Only root can give the volumes their owners. */
 const canRun = hasKubernetes && hasDocker && process.geteuid?.() === 0;

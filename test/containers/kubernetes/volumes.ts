@@ -15,7 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import type { Secret } from './objects.js';
+import type { Secret } from './objects.ts';
 
 /** Keeps the content of an existing volume. */
 export function createVolume(directory: string, fsGroup: number): void {

@@ -5,10 +5,10 @@ import { randomBytes } from 'node:crypto';
 import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { type SlipwayResult, slipway, testFolder } from '../../support/fakes/fake-terminal.js';
-import type { ApiServer } from '../../support/kubernetes/api-server.js';
-import { block } from '../guide.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { type SlipwayResult, slipway, testFolder } from '../../support/fakes/fake-terminal.ts';
+import type { ApiServer } from '../../support/kubernetes/api-server.ts';
+import { block } from '../guide.ts';
 
 /** The site's host. A loopback address of its own leaves the default ports of 127.0.0.1 free. */
 export const siteHost = '127.0.74.10';

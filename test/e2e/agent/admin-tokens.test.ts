@@ -4,9 +4,9 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse } from 'yaml';
-import { connect } from '../../../client/index.js';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { Site, timeoutMs } from './site.js';
+import { connect } from '../../../client/index.ts';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { Site, timeoutMs } from './site.ts';
 
 const patiently = { timeout: timeoutMs, interval: 500 };
 

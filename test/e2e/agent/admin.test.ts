@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Service, Site, slipway } from './site.js';
+import { Service, Site, slipway } from './site.ts';
 
 test('no dashboard service runs with an admin, whose revocation ends every right', async () => {
   const site = await Site.start();

@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from '
 import { release } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { mayMount, SmallDisk } from '../../support/small-disk.js';
-import { Site, slipway } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { mayMount, SmallDisk } from '../../support/small-disk.ts';
+import { Site, slipway } from './site.ts';
 
 const named = { SLIPWAY_IDENTITY: 'n1' };
 const statusOf = async (site: Site) => JSON.parse((await site.local('status', '--json')).stdout);

@@ -1,11 +1,11 @@
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { ConfigureRequest, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { callerWith } from './caller.js';
-import { Site, slipway } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { ConfigureRequest, NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { callerWith } from './caller.ts';
+import { Site, slipway } from './site.ts';
 
 test("every call except Identify requires the provisioner's certificate from the site's CA", async () => {
   const site = await Site.start();

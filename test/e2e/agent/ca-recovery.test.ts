@@ -4,10 +4,10 @@ import { X509Certificate } from 'node:crypto';
 import { appendFileSync, copyFileSync, cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/demo/launch/until.js';
-import { webProfile } from '../../support/e2e/init-stack.js';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { Service, Site, timeoutMs } from './site.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { webProfile } from '../../support/e2e/init-stack.ts';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { Service, Site, timeoutMs } from './site.ts';
 
 test('nodes that missed two replacements of the site CA recover, and keep their enrolment', async () => {
   const site = await Site.start();

@@ -4,16 +4,16 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { copyFileSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/demo/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.ts';
 import {
   parseSshAuthority,
   sshFingerprintOf,
   sshPublicKeyOf,
-} from '../../../services/provisioner/content/certificates/ssh-authority.js';
-import { authorityDigest } from '../../../shared/tls/certificate-chain.js';
-import { parseSshCertificate } from '../../../shared/trust/ssh.js';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { Service, Site, timeoutMs } from './site.js';
+} from '../../../services/provisioner/content/certificates/ssh-authority.ts';
+import { authorityDigest } from '../../../shared/tls/certificate-chain.ts';
+import { parseSshCertificate } from '../../../shared/trust/ssh.ts';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { Service, Site, timeoutMs } from './site.ts';
 
 async function setUp() {
   const site = await Site.start();

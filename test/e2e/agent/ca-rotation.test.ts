@@ -4,16 +4,16 @@ import { appendFileSync, copyFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { NodeAgentServiceService } from '../../../shared/gen/slipway/node/v1/node.ts';
 import {
   ApplyCaStatementsRequest,
   SiteCaServiceService,
-} from '../../../shared/gen/slipway/node/v1/site_ca.js';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { callerWith } from './caller.js';
-import { Site, timeoutMs } from './site.js';
+} from '../../../shared/gen/slipway/node/v1/site_ca.ts';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { callerWith } from './caller.ts';
+import { Site, timeoutMs } from './site.ts';
 
 test("a dialled node and a call-home node follow the replacement of the site's CA", async () => {
   const site = await Site.start();

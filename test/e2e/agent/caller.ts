@@ -7,11 +7,11 @@ import { join } from 'node:path';
 import { connect } from 'node:tls';
 import { credentials, status } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { proof } from '../../../shared/trust/proof.js';
-import { type Site, timeoutMs } from './site.js';
+import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { proof } from '../../../shared/trust/proof.ts';
+import { type Site, timeoutMs } from './site.ts';
 
 /** Connects as a caller that knows the fleet's secret. @param certificate a path without ".pem" */
 export async function callerWith(site: Site, port: number, certificate?: string) {

@@ -5,10 +5,10 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { connect, createServer } from 'node:tls';
 import { expect, onTestFinished, test } from 'vitest';
-import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.js';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Site, slipway } from './site.js';
+import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.ts';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Site, slipway } from './site.ts';
 
 const identity = 'web1.example.net';
 

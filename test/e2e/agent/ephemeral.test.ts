@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Site, slipway } from './site.js';
+import { Site, slipway } from './site.ts';
 
 test('forgets silent agents, enrols those that return with a valid token, and refuses the others', {
   timeout: 600_000,

@@ -6,9 +6,9 @@ import { get } from 'node:https';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { expect, test } from 'vitest';
-import { Canary, findLeaks, type Source } from '../secrets/leak-detection.js';
-import { example, PATH, startExample } from './example-site.js';
-import { Service, slipway, timeoutMs } from './site.js';
+import { Canary, findLeaks, type Source } from '../secrets/leak-detection.ts';
+import { example, PATH, startExample } from './example-site.ts';
+import { Service, slipway, timeoutMs } from './site.ts';
 
 const balancer = 'lb-1.example.net';
 const wait = { timeout: timeoutMs, interval: 200 };

@@ -6,10 +6,10 @@ import { userInfo } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { PostgresServer } from '../../support/postgres/server.js';
-import { Service, Site } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { PostgresServer } from '../../support/postgres/server.ts';
+import { Service, Site } from './site.ts';
 
 export const example = fileURLToPath(new URL('../../../examples/site', import.meta.url));
 export const PATH = `${process.env.PATH}:/usr/sbin`;

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Service, Site, slipway, timeoutMs } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Service, Site, slipway, timeoutMs } from './site.ts';
 
 /** Established connections continue, as with most firewalls. */
 const rules = `table inet site {

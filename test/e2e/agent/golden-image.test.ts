@@ -12,9 +12,9 @@ import {
 } from 'node:fs';
 import { join, relative } from 'node:path';
 import { expect, test } from 'vitest';
-import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Service, Site, slipway } from './site.js';
+import { authoritySettings, createAuthorities } from '../../../cli/site/certs/authorities.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Service, Site, slipway } from './site.ts';
 
 const privateKey = generateKeyPairSync('ed25519')
   .privateKey.export({ format: 'pem', type: 'pkcs8' })

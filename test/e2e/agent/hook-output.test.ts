@@ -3,11 +3,11 @@ import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { HookOutputServiceService } from '../../../shared/gen/slipway/node/v1/hook_output.js';
-import { Canary, findLeaks, type Source } from '../secrets/leak-detection.js';
-import { callerWith } from './caller.js';
-import { Site, slipway, timeoutMs } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { HookOutputServiceService } from '../../../shared/gen/slipway/node/v1/hook_output.ts';
+import { Canary, findLeaks, type Source } from '../secrets/leak-detection.ts';
+import { callerWith } from './caller.ts';
+import { Site, slipway, timeoutMs } from './site.ts';
 
 const wait = { timeout: timeoutMs, interval: 500 };
 

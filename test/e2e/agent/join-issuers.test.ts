@@ -2,13 +2,13 @@
 
 import { setTimeout } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { bootWithJwt, joinToken, secretOf, whyShows, writeSecretProfiles } from '../../support/e2e/join.js';
-import { KeySite, type Settings } from '../../support/e2e/node-keys/site.js';
-import type { JwtIssuer } from '../../support/issuers/issuer.js';
-import { startKubernetesIssuer } from '../../support/issuers/kubernetes.js';
-import { startVaultIssuer } from '../../support/issuers/vault.js';
-import { hasKubernetes } from '../../support/kubernetes/api-server.js';
-import { hasVault } from '../../support/servers/vault.js';
+import { bootWithJwt, joinToken, secretOf, whyShows, writeSecretProfiles } from '../../support/e2e/join.ts';
+import { KeySite, type Settings } from '../../support/e2e/node-keys/site.ts';
+import type { JwtIssuer } from '../../support/issuers/issuer.ts';
+import { startKubernetesIssuer } from '../../support/issuers/kubernetes.ts';
+import { startVaultIssuer } from '../../support/issuers/vault.ts';
+import { hasKubernetes } from '../../support/kubernetes/api-server.ts';
+import { hasVault } from '../../support/servers/vault.ts';
 
 const timeout = 300_000;
 

@@ -3,13 +3,13 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { bootWithJwt, joinToken, secretOf, whyShows, writeSecretProfiles } from '../../support/e2e/join.js';
-import { type Machine, routes } from '../../support/e2e/node-keys/machine.js';
-import { eventually } from '../../support/e2e/node-keys/program.js';
-import { KeySite, type Settings } from '../../support/e2e/node-keys/site.js';
-import { type Mint, outage } from '../../support/issuers/jwt-endpoint.js';
-import { LocalIssuer } from '../../support/issuers/local.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { bootWithJwt, joinToken, secretOf, whyShows, writeSecretProfiles } from '../../support/e2e/join.ts';
+import { type Machine, routes } from '../../support/e2e/node-keys/machine.ts';
+import { eventually } from '../../support/e2e/node-keys/program.ts';
+import { KeySite, type Settings } from '../../support/e2e/node-keys/site.ts';
+import { type Mint, outage } from '../../support/issuers/jwt-endpoint.ts';
+import { LocalIssuer } from '../../support/issuers/local.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const issuer = new LocalIssuer();
 const otherHash = '0'.repeat(64);

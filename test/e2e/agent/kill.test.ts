@@ -1,8 +1,8 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { Site, slipway } from './site.js';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { Site, slipway } from './site.ts';
 
 const preload = new URL('./kill-at.mjs', import.meta.url).href;
 const maxKillPoints = 60;

@@ -3,8 +3,8 @@
 import { appendFileSync, existsSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished } from 'vitest';
-import { PackagedAgent } from '../../support/e2e/packaged-agent.js';
-import { Site, timeoutMs } from './site.js';
+import { PackagedAgent } from '../../support/e2e/packaged-agent.ts';
+import { Site, timeoutMs } from './site.ts';
 
 export const identity = 'web1.example.net';
 

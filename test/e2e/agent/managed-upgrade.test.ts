@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { afterTrial } from '../../support/e2e/packaged-agent.js';
-import { identity, ManagedNode } from './managed-node.js';
-import { timeoutMs } from './site.js';
+import { afterTrial } from '../../support/e2e/packaged-agent.ts';
+import { identity, ManagedNode } from './managed-node.ts';
+import { timeoutMs } from './site.ts';
 
 const extended = { tags: 'extended', timeout: 400_000 };
 

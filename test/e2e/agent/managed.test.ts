@@ -3,9 +3,9 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { type AddressInfo, connect, createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { identity, ManagedNode } from './managed-node.js';
-import { timeoutMs } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { identity, ManagedNode } from './managed-node.ts';
+import { timeoutMs } from './site.ts';
 
 /** Forwards a new port to an address. */
 async function forward(address: string, localAddress = '127.0.0.1') {

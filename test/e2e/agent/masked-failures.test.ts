@@ -5,11 +5,11 @@ import { appendFileSync, readdirSync, readFileSync, statSync, writeFileSync } fr
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { listenAnywhere } from '../../support/e2e/listen.js';
-import { connectDiscovery, NodeWatch } from '../../support/e2e/node-watch.js';
-import { Canary, findLeaks, type Source } from '../secrets/leak-detection.js';
-import { Site, slipway, timeoutMs } from './site.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { listenAnywhere } from '../../support/e2e/listen.ts';
+import { connectDiscovery, NodeWatch } from '../../support/e2e/node-watch.ts';
+import { Canary, findLeaks, type Source } from '../secrets/leak-detection.ts';
+import { Site, slipway, timeoutMs } from './site.ts';
 
 const patiently = { timeout: timeoutMs, interval: 500 };
 

@@ -10,9 +10,9 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { writeProfiles } from '../../support/profiles.js';
-import { Site, timeoutMs } from './site.js';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { writeProfiles } from '../../support/profiles.ts';
+import { Site, timeoutMs } from './site.ts';
 
 const identity = 'web1.example.net';
 

@@ -4,9 +4,9 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { parse } from 'yaml';
-import { MovableClock } from '../../support/movable-clock.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Site, timeoutMs } from './site.js';
+import { MovableClock } from '../../support/movable-clock.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Site, timeoutMs } from './site.ts';
 
 const patiently = { timeout: timeoutMs, interval: 500 };
 

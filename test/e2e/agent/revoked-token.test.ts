@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { Site } from './site.js';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { Site } from './site.ts';
 
 test('a revocation stops an enrolled node until it is approved, and spares a configured one', {
   timeout: 300_000,

@@ -5,10 +5,10 @@ import { once } from 'node:events';
 import { mkdirSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { builtFile } from '../../../cli/demo/launch/programs.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { builtFile } from '../../../cli/demo/launch/programs.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 type Env = Readonly<Record<string, string>>;
 

@@ -3,8 +3,8 @@ import type { ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { afterTrial, quickMinute } from '../../support/e2e/packaged-agent.js';
-import { identity, ManagedNode } from './managed-node.js';
+import { afterTrial, quickMinute } from '../../support/e2e/packaged-agent.ts';
+import { identity, ManagedNode } from './managed-node.ts';
 
 /** Serves ranges of an archive at 100 bytes a second until `isSlow` is cleared. */
 class SlowLink {

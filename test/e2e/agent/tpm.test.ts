@@ -2,16 +2,16 @@ import { execSync } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { appendFileSync, copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { afterAll, assert, beforeAll, describe, expect, test } from 'vitest';
-import { Tpm } from '../../../services/agent/tpm/tpm.js';
-import { createFirstContact } from '../../../services/provisioner/cycle/node-client/dialer.js';
-import { attest } from '../../../services/provisioner/identity/attestation/attest.js';
-import type { NodeTpm } from '../../../services/provisioner/model/node-agent.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { parseCidr } from '../../../shared/net/dial-policy.js';
-import { Machine, routes } from '../../support/e2e/node-keys/machine.js';
-import { eventually } from '../../support/e2e/node-keys/program.js';
-import { KeySite, type Settings } from '../../support/e2e/node-keys/site.js';
-import { hasSwtpm, Swtpm } from '../../support/swtpm.js';
+import { Tpm } from '../../../services/agent/tpm/tpm.ts';
+import { createFirstContact } from '../../../services/provisioner/cycle/node-client/dialer.ts';
+import { attest } from '../../../services/provisioner/identity/attestation/attest.ts';
+import type { NodeTpm } from '../../../services/provisioner/model/node-agent.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { parseCidr } from '../../../shared/net/dial-policy.ts';
+import { Machine, routes } from '../../support/e2e/node-keys/machine.ts';
+import { eventually } from '../../support/e2e/node-keys/program.ts';
+import { KeySite, type Settings } from '../../support/e2e/node-keys/site.ts';
+import { hasSwtpm, Swtpm } from '../../support/swtpm.ts';
 
 describe.skipIf(!hasSwtpm)('a site that lists TPMs', { timeout: 120_000 }, () => {
   let site: KeySite;

@@ -3,11 +3,11 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { readOrEmpty } from '../../../shared/files/text-file.js';
-import { Machine, routes } from '../../support/e2e/node-keys/machine.js';
-import { KeySite } from '../../support/e2e/node-keys/site.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { readOrEmpty } from '../../../shared/files/text-file.ts';
+import { Machine, routes } from '../../support/e2e/node-keys/machine.ts';
+import { KeySite } from '../../support/e2e/node-keys/site.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const patiently = { timeout: 90_000, interval: 200 };
 const name = 'shop.example.net';

@@ -5,10 +5,10 @@ import { cpSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { describe, expect, test } from 'vitest';
-import { until } from '../../../cli/demo/launch/until.js';
-import { formatStatements } from '../../../shared/trust/ca-statement.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Site, slipway, timeoutMs } from './site.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { formatStatements } from '../../../shared/trust/ca-statement.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Site, slipway, timeoutMs } from './site.ts';
 
 /** Preloaded directly, because the faketime command does not forward signals. */
 const library =

@@ -6,7 +6,7 @@ import { type AddressInfo, connect } from 'node:net';
 import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import { expect, onTestFinished, test } from 'vitest';
-import { Site } from '../agent/site.js';
+import { Site } from '../agent/site.ts';
 
 const named = { SLIPWAY_IDENTITY: 'n1' };
 

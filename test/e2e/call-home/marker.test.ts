@@ -2,13 +2,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { parse } from 'yaml';
-import { NodeStream } from '../../../services/discovery/call-home/node-stream.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { startDiscovery } from '../../integration/discovery-support.js';
-import { snapshot } from '../../support/directory-snapshot.js';
-import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+import { NodeStream } from '../../../services/discovery/call-home/node-stream.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { startDiscovery } from '../../integration/discovery-support.ts';
+import { snapshot } from '../../support/directory-snapshot.ts';
+import { untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const marker = 'marker-5f0c1d7e-of-the-configuration';
 

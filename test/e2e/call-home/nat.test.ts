@@ -1,9 +1,9 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Service, slipway } from '../agent/site.js';
+import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Service, slipway } from '../agent/site.ts';
 
 test('an agent behind a NAT that drops inbound connections is confirmed and reprovisioned', async ({
   skip,

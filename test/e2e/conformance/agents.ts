@@ -3,8 +3,8 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { PackagedAgent } from '../../support/e2e/packaged-agent.js';
-import { Service, type Site } from '../agent/site.js';
+import { PackagedAgent } from '../../support/e2e/packaged-agent.ts';
+import { Service, type Site } from '../agent/site.ts';
 
 export interface AgentUnderTest {
   readonly identity: string;

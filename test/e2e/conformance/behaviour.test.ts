@@ -3,9 +3,9 @@
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
-import { Site, timeoutMs } from '../agent/site.js';
-import { mockAgent, realAgent } from './agents.js';
-import { operatorOf } from './operator.js';
+import { Site, timeoutMs } from '../agent/site.ts';
+import { mockAgent, realAgent } from './agents.ts';
+import { operatorOf } from './operator.ts';
 
 const wait = { timeout: timeoutMs, interval: 200 };
 const quickRetries = { SLIPWAY_INTERVAL: '1s' };

@@ -3,10 +3,10 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { type Client, connect } from '../../../client/index.js';
-import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.js';
-import type { NodePlan } from '../../../shared/gen/readable/slipway/provisioner/v1/plan.js';
-import type { Site } from '../agent/site.js';
+import { type Client, connect } from '../../../client/index.ts';
+import type { NodeRecord } from '../../../shared/gen/readable/slipway/provisioner/v1/fleet.ts';
+import type { NodePlan } from '../../../shared/gen/readable/slipway/provisioner/v1/plan.ts';
+import type { Site } from '../agent/site.ts';
 
 export interface Operator {
   readonly client: Client;

@@ -4,16 +4,16 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js';
-import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
-import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { exampleHelper, prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.ts';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.ts';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
+import { exampleHelper, prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 /** Few nodes, because RSA key generation is slow. */
 const nodes = 8;

@@ -3,12 +3,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { withDiscovery } from '../../../cli/connection/connect.js';
-import { WatchNodesRequest } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { operate } from '../../support/e2e/fleet-command.js';
-import { nodeName, productionSite } from '../../support/e2e/production-site.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import { slipway, testFolder } from '../../support/fakes/fake-terminal.js';
+import { withDiscovery } from '../../../cli/connection/connect.ts';
+import { WatchNodesRequest } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { operate } from '../../support/e2e/fleet-command.ts';
+import { nodeName, productionSite } from '../../support/e2e/production-site.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import { slipway, testFolder } from '../../support/fakes/fake-terminal.ts';
 
 test('a revoked operator loses its streams and calls on both services, also after restarts', async () => {
   const stack = await prepareStack({ nodes: 1 });

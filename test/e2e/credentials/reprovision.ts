@@ -1,15 +1,15 @@
 // Returns a configured node to provisioning mode by calling its agent directly.
 
 import { readFileSync } from 'node:fs';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
-import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { learningNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { proof } from '../../../shared/trust/proof.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { loopbackHost } from '../../../services/mock-node/swarm/names.ts';
+import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { learningNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { proof } from '../../../shared/trust/proof.ts';
 
 const limits = { timeoutMs: 20_000 };
 

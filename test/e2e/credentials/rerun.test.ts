@@ -3,21 +3,21 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
-import { untilCommitted, untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.ts';
+import { untilCommitted, untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.ts';
 import {
   credentialProblems,
   credentialsOf,
   type NodeCredentials,
-} from '../../support/e2e/credentials-on-disk.js';
-import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { reprovision } from './reprovision.js';
+} from '../../support/e2e/credentials-on-disk.ts';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { reprovision } from './reprovision.ts';
 
 const nodes = 24;
 

@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { connect } from '../../../client/index.js';
-import { Service, Site, slipway, timeoutMs } from '../agent/site.js';
+import { connect } from '../../../client/index.ts';
+import { Service, Site, slipway, timeoutMs } from '../agent/site.ts';
 
 const patience = { timeout: timeoutMs };
 

@@ -4,7 +4,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 import {
   type CompactToken,
   ed25519PublicKey,
@@ -15,14 +15,14 @@ import {
   openCompactToken,
   publicKeyOf,
   secondsOfKsuid,
-} from '../../support/e2e/compact-tokens.js';
-import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { needsOpenssl, needsProgram, openssl } from '../../support/e2e/credentials/openssl.js';
-import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
-import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { exampleHelper, prepareKeylessStack } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
+} from '../../support/e2e/compact-tokens.ts';
+import { untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { needsOpenssl, needsProgram, openssl } from '../../support/e2e/credentials/openssl.ts';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.ts';
+import { filesOfNodes, type NodeFiles } from '../../support/e2e/node-files.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
+import { exampleHelper, prepareKeylessStack } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const nodes = 40;
 const yearSeconds = 365 * 86_400;

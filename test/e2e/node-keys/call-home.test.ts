@@ -1,8 +1,8 @@
 import { describe } from 'vitest';
-import { nameScenarios } from '../../support/e2e/node-keys/name-scenarios.js';
-import { sharedScene } from '../../support/e2e/node-keys/shared-scene.js';
-import { migrationScenarios, outageScenarios } from '../../support/e2e/node-keys/site-scenarios.js';
-import { embeddedStore } from './embedded-store.js';
+import { nameScenarios } from '../../support/e2e/node-keys/name-scenarios.ts';
+import { sharedScene } from '../../support/e2e/node-keys/shared-scene.ts';
+import { migrationScenarios, outageScenarios } from '../../support/e2e/node-keys/site-scenarios.ts';
+import { embeddedStore } from './embedded-store.ts';
 
 const scene = sharedScene('call-home', 'off', async () => embeddedStore);
 

@@ -1,7 +1,7 @@
 // The embedded store, as the scenarios of node keys use it.
 
 import { rmSync } from 'node:fs';
-import type { Store } from '../../support/e2e/node-keys/scene.js';
+import type { Store } from '../../support/e2e/node-keys/scene.ts';
 
 export const embeddedStore: Store = {
   settings: {},

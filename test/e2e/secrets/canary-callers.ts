@@ -3,20 +3,20 @@
 import { createPrivateKey, randomUUID, X509Certificate } from 'node:crypto';
 import { Metadata, type ServiceError } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { Node } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { Node } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   NodeRegistryServiceClient,
   NodeReport,
   ReportType,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { ConfigureRequest, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import type { UnaryMethod } from '../../../shared/grpc/client/call.js';
-import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { registryCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { signReport } from '../../../shared/trust/report-envelope.js';
-import { makeCertificate } from '../../support/certificates.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { ConfigureRequest, NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.ts';
+import type { UnaryMethod } from '../../../shared/grpc/client/call.ts';
+import { pinnedNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { registryCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { signReport } from '../../../shared/trust/report-envelope.ts';
+import { makeCertificate } from '../../support/certificates.ts';
 
 const timeoutMs = 10_000;
 

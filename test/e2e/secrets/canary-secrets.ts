@@ -3,20 +3,20 @@
 import { createPrivateKey, generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Trust } from '../../../cli/demo/launch/trust.js';
-import { sitePaths } from '../../../cli/site/file-table.js';
+import type { Trust } from '../../../cli/demo/launch/trust.ts';
+import { sitePaths } from '../../../cli/site/file-table.ts';
 import {
   mintProvisioningToken,
   type NewProvisioningToken,
-} from '../../../shared/trust/mint-provisioning-token.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.js';
-import { makeCertificate } from '../../support/certificates.js';
-import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
-import { webProfile } from '../../support/e2e/init-stack.js';
-import type { NodeFiles } from '../../support/e2e/node-files.js';
-import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
-import { Canary } from './leak-detection.js';
+} from '../../../shared/trust/mint-provisioning-token.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { parseSigningKey, signToken } from '../../../shared/trust/signing-key.ts';
+import { makeCertificate } from '../../support/certificates.ts';
+import { newEd25519Pair } from '../../support/e2e/compact-tokens.ts';
+import { webProfile } from '../../support/e2e/init-stack.ts';
+import type { NodeFiles } from '../../support/e2e/node-files.ts';
+import type { RotatingIssuer } from '../../support/e2e/rotating-issuer.ts';
+import { Canary } from './leak-detection.ts';
 
 /** The text canaries, which are embedded in tokens, configurations and invalid files. */
 export const texts = {

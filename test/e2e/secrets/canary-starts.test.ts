@@ -4,15 +4,15 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { makeTrust } from '../../../cli/demo/launch/trust.js';
-import { listenAnywhere } from '../../support/e2e/listen.js';
-import { RotatingIssuer } from '../../support/e2e/rotating-issuer.js';
-import { tlsPathsIn } from '../../support/e2e/rotating-trust.js';
-import { slipway } from '../../support/fakes/fake-terminal.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { CanarySecrets, pemAround } from './canary-secrets.js';
-import { type FailedStart, runFailingStart } from './canary-starts.js';
-import { findLeaks } from './leak-detection.js';
+import { makeTrust } from '../../../cli/demo/launch/trust.ts';
+import { listenAnywhere } from '../../support/e2e/listen.ts';
+import { RotatingIssuer } from '../../support/e2e/rotating-issuer.ts';
+import { tlsPathsIn } from '../../support/e2e/rotating-trust.ts';
+import { slipway } from '../../support/fakes/fake-terminal.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { CanarySecrets, pemAround } from './canary-secrets.ts';
+import { type FailedStart, runFailingStart } from './canary-starts.ts';
+import { findLeaks } from './leak-detection.ts';
 
 const debug = { loglevel: 'debug' };
 

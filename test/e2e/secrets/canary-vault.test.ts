@@ -4,13 +4,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { operate } from '../../support/e2e/fleet-command.js';
-import { listenAnywhere } from '../../support/e2e/listen.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { Canary, findLeaks } from './leak-detection.js';
-import { operatorViews, readAll } from './sources.js';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { operate } from '../../support/e2e/fleet-command.ts';
+import { listenAnywhere } from '../../support/e2e/listen.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { Canary, findLeaks } from './leak-detection.ts';
+import { operatorViews, readAll } from './sources.ts';
 
 const identity = 'web-1.example.net';
 

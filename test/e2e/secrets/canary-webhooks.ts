@@ -4,13 +4,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { operate } from '../../support/e2e/fleet-command.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { ChatRoom } from '../../support/webhooks/chat-room.js';
-import { Receiver } from '../../support/webhooks/receiver.js';
-import { texts } from './canary-secrets.js';
-import type { Source } from './leak-detection.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { operate } from '../../support/e2e/fleet-command.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { ChatRoom } from '../../support/webhooks/chat-room.ts';
+import { Receiver } from '../../support/webhooks/receiver.ts';
+import { texts } from './canary-secrets.ts';
+import type { Source } from './leak-detection.ts';
 
 export class CanaryWebhooks {
   /** The provisioner's `webhooks` setting. */

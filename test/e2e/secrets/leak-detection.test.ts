@@ -1,6 +1,6 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { Canary, findLeaks } from './leak-detection.js';
+import { Canary, findLeaks } from './leak-detection.ts';
 
 const text = Canary.text('a text');
 const key = new Canary('a key', randomBytes(32));

@@ -3,9 +3,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { operate } from '../../support/e2e/fleet-command.js';
-import type { Source } from './leak-detection.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { operate } from '../../support/e2e/fleet-command.ts';
+import type { Source } from './leak-detection.ts';
 
 /** Reads all files in a folder, recursively. */
 export function readAll(folder: string): Source[] {

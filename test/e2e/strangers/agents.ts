@@ -4,16 +4,16 @@
 import { createHash, createHmac, generateKeyPairSync, type KeyObject, randomBytes, sign } from 'node:crypto';
 import { connect } from 'node:tls';
 import { credentials } from '@grpc/grpc-js';
-import { newEd25519Pair } from '../../support/e2e/compact-tokens.js';
+import { newEd25519Pair } from '../../support/e2e/compact-tokens.ts';
 import {
   decode,
   encode,
   type Message,
   type MetadataEntries,
   RawChannel,
-} from '../../support/e2e/raw-grpc.js';
-import type { Signer } from '../../support/e2e/raw-reports.js';
-import { agentPaths, type ListenAddress, methodOf, type RecordedCall, RecordingServer } from './servers.js';
+} from '../../support/e2e/raw-grpc.ts';
+import type { Signer } from '../../support/e2e/raw-reports.ts';
+import { agentPaths, type ListenAddress, methodOf, type RecordedCall, RecordingServer } from './servers.ts';
 
 const namespace = 'slipway.node.v1';
 

@@ -2,14 +2,14 @@
 
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
-import { launchNode, logOfNode } from '../../support/e2e/lone-node.js';
-import { fleetToken } from '../../support/e2e/raw-reports.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { statementsCall } from '../../support/recording-http2.js';
-import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './discoveries.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { type LogLine, untilLine } from '../../support/e2e/json-log.ts';
+import { launchNode, logOfNode } from '../../support/e2e/lone-node.ts';
+import { fleetToken } from '../../support/e2e/raw-reports.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { statementsCall } from '../../support/recording-http2.ts';
+import { expired, FalseDiscovery, ofAnotherCa, ofFalseCa, ofSite } from './discoveries.ts';
 
 interface Stranger {
   start(stack: Stack, port: number): Promise<FalseDiscovery>;

@@ -3,17 +3,17 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { pinMismatch } from '../../../shared/grpc/client/node-credentials.js';
-import { linesOf, untilRunEnded } from '../../support/e2e/json-log.js';
-import { launchNode } from '../../support/e2e/lone-node.js';
-import { NodeFiles } from '../../support/e2e/node-files.js';
-import { DiscoveryObserver, fleetToken, newSigner } from '../../support/e2e/raw-reports.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { SiteKeys } from '../../support/site-keys.js';
-import { AgentClient, type Answer, identifyResponse, normalHandlers, startAgent } from './agents.js';
-import { agentPaths, methodOf, type RecordedCall, RecordingServer } from './servers.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { pinMismatch } from '../../../shared/grpc/client/node-credentials.ts';
+import { linesOf, untilRunEnded } from '../../support/e2e/json-log.ts';
+import { launchNode } from '../../support/e2e/lone-node.ts';
+import { NodeFiles } from '../../support/e2e/node-files.ts';
+import { DiscoveryObserver, fleetToken, newSigner } from '../../support/e2e/raw-reports.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { SiteKeys } from '../../support/site-keys.ts';
+import { AgentClient, type Answer, identifyResponse, normalHandlers, startAgent } from './agents.ts';
+import { agentPaths, methodOf, type RecordedCall, RecordingServer } from './servers.ts';
 
 const helper = testHelper('stamped.sh');
 

@@ -3,12 +3,12 @@
 import { X509Certificate } from 'node:crypto';
 import type { Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
-import { readCertFile } from '../../support/e2e/raw-reports.js';
-import { recordingHttp2, type statementsCall } from '../../support/recording-http2.js';
-import { listen } from './servers.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.ts';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.ts';
+import { readCertFile } from '../../support/e2e/raw-reports.ts';
+import { recordingHttp2, type statementsCall } from '../../support/recording-http2.ts';
+import { listen } from './servers.ts';
 
 /** The server's TLS settings. The chain starts with the leaf certificate. */
 interface ServerTls {

@@ -6,13 +6,13 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { launch } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.js';
-import { untilLine } from '../../support/e2e/json-log.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { launch } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { untilConfigured, untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { untilLine } from '../../support/e2e/json-log.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
 import {
   DiscoveryObserver,
   fleetToken,
@@ -23,11 +23,11 @@ import {
   reportTypes,
   type SeenNode,
   submitReport,
-} from '../../support/e2e/raw-reports.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import { identifyResponse, normalHandlers, startAgent } from './agents.js';
-import type { RecordingServer } from './servers.js';
+} from '../../support/e2e/raw-reports.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { identifyResponse, normalHandlers, startAgent } from './agents.ts';
+import type { RecordingServer } from './servers.ts';
 
 /** One node blocks the only worker in the helper step, and the others stay queued. */
 const names = ['node-00001.swarm.local', 'node-00002.swarm.local', 'node-00003.swarm.local'];

@@ -3,22 +3,22 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
-import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/json-log.js';
-import { launchNode } from '../../support/e2e/lone-node.js';
-import { NodeFiles } from '../../support/e2e/node-files.js';
-import { decode } from '../../support/e2e/raw-grpc.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.ts';
+import { untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { linesOf, untilLine, untilRunEnded } from '../../support/e2e/json-log.ts';
+import { launchNode } from '../../support/e2e/lone-node.ts';
+import { NodeFiles } from '../../support/e2e/node-files.ts';
+import { decode } from '../../support/e2e/raw-grpc.ts';
 import {
   DiscoveryObserver,
   fleetToken,
   newSigner,
   registryAt,
   submitReport,
-} from '../../support/e2e/raw-reports.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { identifyResponse, normalHandlers, startAgent } from './agents.js';
+} from '../../support/e2e/raw-reports.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { identifyResponse, normalHandlers, startAgent } from './agents.ts';
 
 const identity = 'late.example.net';
 

@@ -4,15 +4,15 @@
 import { randomUUID } from 'node:crypto';
 import { setInterval as every } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.js';
-import { untilConfirmed } from '../../support/e2e/confirmed.js';
-import { linesOf } from '../../support/e2e/json-log.js';
-import { loggedOf, secretsOf } from '../../support/e2e/logged.js';
-import { filesOfNodes } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { RefusedCall } from '../../support/e2e/raw-grpc.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { openCompactToken, publicKeyOf } from '../../support/e2e/compact-tokens.ts';
+import { untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { linesOf } from '../../support/e2e/json-log.ts';
+import { loggedOf, secretsOf } from '../../support/e2e/logged.ts';
+import { filesOfNodes } from '../../support/e2e/node-files.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
+import { RefusedCall } from '../../support/e2e/raw-grpc.ts';
 import {
   DiscoveryObserver,
   deliver,
@@ -25,10 +25,10 @@ import {
   type SeenNode,
   signEnvelope,
   submitReport,
-} from '../../support/e2e/raw-reports.js';
-import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.js';
-import { agentPaths, forward, RecordingServer } from './servers.js';
-import { ReportTap } from './tap.js';
+} from '../../support/e2e/raw-reports.ts';
+import { prepareKeylessStack, testHelper } from '../../support/e2e/workspace.ts';
+import { agentPaths, forward, RecordingServer } from './servers.ts';
+import { ReportTap } from './tap.ts';
 
 /** The impostor's IP address. */
 const elsewhere = '127.0.0.66';

@@ -3,8 +3,8 @@
 import { type AddressInfo, connect, createServer, type Server as NetServer, type Socket } from 'node:net';
 import { Server, ServerCredentials, type ServerUnaryCall, status } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { TestCertificate } from '../../support/certificates.js';
-import { type MetadataEntries, passThrough, RefusedCall } from '../../support/e2e/raw-grpc.js';
+import type { TestCertificate } from '../../support/certificates.ts';
+import { type MetadataEntries, passThrough, RefusedCall } from '../../support/e2e/raw-grpc.ts';
 
 export interface RecordedCall {
   /** As in `/slipway.node.v1.NodeAgentService/Identify`. */

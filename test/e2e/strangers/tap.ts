@@ -2,10 +2,10 @@
 // way in which an impostor could obtain a node's signed reports.
 
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { decode } from '../../support/e2e/raw-grpc.js';
-import { type Envelope, readCertFile, registryAt } from '../../support/e2e/raw-reports.js';
-import { type RecordedCall, RecordingServer } from './servers.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { decode } from '../../support/e2e/raw-grpc.ts';
+import { type Envelope, readCertFile, registryAt } from '../../support/e2e/raw-reports.ts';
+import { type RecordedCall, RecordingServer } from './servers.ts';
 
 const path = '/slipway.discovery.v1.NodeRegistryService/Report';
 

@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { createServer } from 'node:tls';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.js';
-import { listenAnywhere } from '../../support/e2e/listen.js';
-import { Machine } from '../../support/e2e/node-keys/machine.js';
-import { KeySite } from '../../support/e2e/node-keys/site.js';
+import { needsOpenssl, openssl } from '../../support/e2e/credentials/openssl.ts';
+import { listenAnywhere } from '../../support/e2e/listen.ts';
+import { Machine } from '../../support/e2e/node-keys/machine.ts';
+import { KeySite } from '../../support/e2e/node-keys/site.ts';
 
 const identity = 'web1.example.net';
 

@@ -2,7 +2,7 @@
 // their own unit tests.
 
 import { expect, test } from 'vitest';
-import { Simulation } from '../simulation/simulation.js';
+import { Simulation } from '../simulation/simulation.ts';
 
 const names = Array.from({ length: 12 }, (_, index) => `n${index}.example.net`);
 

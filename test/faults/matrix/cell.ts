@@ -1,9 +1,9 @@
 // Runs one cell of the fault matrix: injects a fault at one step of a node's first run and records the result.
 
-import type { RecordedRun } from '../simulation/event-history.js';
-import type { Fault, FaultPoint } from '../simulation/faults.js';
-import type { SimulatedNode } from '../simulation/node.js';
-import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
+import type { RecordedRun } from '../simulation/event-history.ts';
+import type { Fault, FaultPoint } from '../simulation/faults.ts';
+import type { SimulatedNode } from '../simulation/node.ts';
+import { Simulation, type SimulationOptions } from '../simulation/simulation.ts';
 import {
   type Cell,
   cellName,
@@ -11,7 +11,7 @@ import {
   type FaultStep,
   type FirstOutcome,
   localStepMeanings,
-} from '../table.js';
+} from '../table.ts';
 
 /** The variants of a fault, which all have the same expected result. */
 export type Variant = 'DEFAULT' | 'POWER_CUT' | 'TIMEOUT';

@@ -1,12 +1,12 @@
 // The fault matrix of a site that requires node keys and whose token has one use.
 
 import { expect, test } from 'vitest';
-import { listBindings } from '../../../services/provisioner/identity/bindings/bindings.js';
-import { NodeKey } from '../../../shared/agent/state/node-key.js';
-import type { Fault, FaultPoint } from '../simulation/faults.js';
-import type { SimulatedNode } from '../simulation/node.js';
-import { Simulation } from '../simulation/simulation.js';
-import { SimulatedStorage } from '../simulation/storage.js';
+import { listBindings } from '../../../services/provisioner/identity/bindings/bindings.ts';
+import { NodeKey } from '../../../shared/agent/state/node-key.ts';
+import type { Fault, FaultPoint } from '../simulation/faults.ts';
+import type { SimulatedNode } from '../simulation/node.ts';
+import { Simulation } from '../simulation/simulation.ts';
+import { SimulatedStorage } from '../simulation/storage.ts';
 import {
   type Cell,
   cellText,
@@ -19,8 +19,8 @@ import {
   storeTable,
   storeWrites,
   table,
-} from '../table.js';
-import { runCell, runNode, variantsOf } from './cell.js';
+} from '../table.ts';
+import { runCell, runNode, variantsOf } from './cell.ts';
 
 const fullDiskMs = 30_000;
 

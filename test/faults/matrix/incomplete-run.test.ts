@@ -1,9 +1,9 @@
 // Tests recovery when a run loses contact with its node between Configure and Restart.
 
 import { describe, expect, it } from 'vitest';
-import type { Fault, FaultPoint } from '../simulation/faults.js';
-import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
-import { SimulatedStorage } from '../simulation/storage.js';
+import type { Fault, FaultPoint } from '../simulation/faults.ts';
+import { Simulation, type SimulationOptions } from '../simulation/simulation.ts';
+import { SimulatedStorage } from '../simulation/storage.ts';
 
 const loseRequest: Fault = { kind: 'LOSE_REQUEST' };
 

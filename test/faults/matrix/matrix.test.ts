@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { cellName, cellText, faults, steps, table } from '../table.js';
-import { runCell, variantsOf } from './cell.js';
+import { cellName, cellText, faults, steps, table } from '../table.ts';
+import { runCell, variantsOf } from './cell.ts';
 
 for (const step of steps) {
   for (const fault of faults) {

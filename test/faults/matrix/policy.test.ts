@@ -1,7 +1,7 @@
 // Tests how the fleet treats a refused node and an unavailable signer.
 
 import { expect, test } from 'vitest';
-import { Simulation } from '../simulation/simulation.js';
+import { Simulation } from '../simulation/simulation.ts';
 
 const configuration = { 'plugin.choria.server.provision': 'false' };
 const hourMs = 3_600_000;

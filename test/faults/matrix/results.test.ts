@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { formatTable, missingCells, readResults } from '../results.js';
-import { cellName, faults, steps } from '../table.js';
+import { formatTable, missingCells, readResults } from '../results.ts';
+import { cellName, faults, steps } from '../table.ts';
 
 interface TestResult {
   readonly title: string;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Simulation } from '../simulation/simulation.js';
+import { Simulation } from '../simulation/simulation.ts';
 
 test('a node that boots is provisioned and confirmed', async () => {
   const simulation = await Simulation.open();

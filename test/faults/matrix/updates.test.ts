@@ -2,13 +2,13 @@
 
 import { decodeJwt } from 'jose';
 import { expect, test } from 'vitest';
-import type { RecordedUpdate } from '../../../services/provisioner/model/node-record.js';
-import { isOpen } from '../../../services/provisioner/model/node-record.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { Simulation, type SimulationOptions } from '../simulation/simulation.js';
-import { SimulatedStorage } from '../simulation/storage.js';
-import { type FaultName, type FaultStep, faults, steps, updateFailures, updateSteps } from '../table.js';
-import { faultPoints, toFault, variantsOf } from './cell.js';
+import type { RecordedUpdate } from '../../../services/provisioner/model/node-record.ts';
+import { isOpen } from '../../../services/provisioner/model/node-record.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { Simulation, type SimulationOptions } from '../simulation/simulation.ts';
+import { SimulatedStorage } from '../simulation/storage.ts';
+import { type FaultName, type FaultStep, faults, steps, updateFailures, updateSteps } from '../table.ts';
+import { faultPoints, toFault, variantsOf } from './cell.ts';
 
 const timeoutMs = 1_200_000;
 

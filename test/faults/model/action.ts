@@ -1,8 +1,8 @@
 // The actions of the property test, and the fast-check generators for them.
 
 import * as fc from 'fast-check';
-import type { RunFeatures } from '../../../services/provisioner/cycle/run/run-context.js';
-import type { FaultPoint } from '../simulation/faults.js';
+import type { RunFeatures } from '../../../services/provisioner/cycle/run/run-context.ts';
+import type { FaultPoint } from '../simulation/faults.ts';
 
 /** How the helper responds for a node. */
 export type HelperScenario =

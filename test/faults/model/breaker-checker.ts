@@ -1,7 +1,7 @@
 // Checks the breaker of one provisioner instance. While it is open, only one run at a time probes the helper,
 // and helper failures do not count against nodes.
 
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
 
 export class BreakerChecker {
   readonly problems: string[] = [];

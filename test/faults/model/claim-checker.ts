@@ -1,8 +1,8 @@
 // Checks each PROVISIONED outcome and each confirmation against the run records on the node's disk.
 
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { RunRecord } from '../../../shared/agent/state/node-state.js';
-import type { Simulation } from '../simulation/simulation.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { RunRecord } from '../../../shared/agent/state/node-state.ts';
+import type { Simulation } from '../simulation/simulation.ts';
 
 interface Claim {
   readonly identity: string;

@@ -1,7 +1,7 @@
 // The final check of a test case: once faults stop, every live machine is confirmed and all per-host state expires.
 
-import type { SimulatedNode } from '../simulation/node.js';
-import { type ModelRunner, times } from './model-runner.js';
+import type { SimulatedNode } from '../simulation/node.ts';
+import { type ModelRunner, times } from './model-runner.ts';
 
 /** The longest helper deferral, plus the backoff of two runs that fail because of earlier faults, plus a margin. */
 const timeoutMs = 300_000 + 2 * times.backoffMaxMs + 10 * times.intervalMs;

@@ -1,11 +1,11 @@
 // Checks fencing on one machine: a run must not change it once a run with a higher fence holds the lock.
 // Every committed state is checked in order.
 
-import type { Agent } from '../../../shared/agent/core/agent.js';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../../shared/agent/state/manifest.js';
-import type { NodeState, RecordedStage, RunRecord } from '../../../shared/agent/state/node-state.js';
-import type { SimulatedNode } from '../simulation/node.js';
+import type { Agent } from '../../../shared/agent/core/agent.ts';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../../shared/agent/state/manifest.ts';
+import type { NodeState, RecordedStage, RunRecord } from '../../../shared/agent/state/node-state.ts';
+import type { SimulatedNode } from '../simulation/node.ts';
 
 /** The stages that an accepted call causes directly. The node enters the others by itself. */
 const callStages: ReadonlySet<RecordedStage> = new Set([

@@ -1,8 +1,8 @@
 // The simulated helper's behaviour for each node, which a test case can change at any time.
 
-import type { Fault } from '../simulation/faults.js';
-import type { Decide, HelperInput } from '../simulation/site.js';
-import type { HelperScenario } from './action.js';
+import type { Fault } from '../simulation/faults.ts';
+import type { Decide, HelperInput } from '../simulation/site.ts';
+import type { HelperScenario } from './action.ts';
 
 const defaultScenario: HelperScenario = 'CONFIGURES';
 

@@ -1,9 +1,9 @@
 // Rebuilds the host states of one provisioner instance from its events, and compares them with its scheduler status.
 
-import { type HostState, hostStates } from '../../../services/provisioner/cycle/queue/admission.js';
-import type { SchedulerStatus } from '../../../services/provisioner/cycle/queue/scheduler.js';
-import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
+import { type HostState, hostStates } from '../../../services/provisioner/cycle/queue/admission.ts';
+import type { SchedulerStatus } from '../../../services/provisioner/cycle/queue/scheduler.ts';
+import type { NextState, ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { OutcomeKind } from '../../../services/provisioner/model/outcome.ts';
 
 /** The states that a host may enter after each outcome. */
 const allowedNextStates: Readonly<Record<OutcomeKind, readonly NextState[]>> = {

@@ -1,13 +1,13 @@
 // Checks the invariants that must hold throughout a property test case.
 
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { SimulatedNode } from '../simulation/node.js';
-import type { Simulation } from '../simulation/simulation.js';
-import type { SiteParameters } from './action.js';
-import { BreakerChecker } from './breaker-checker.js';
-import { ClaimChecker } from './claim-checker.js';
-import { FenceChecker } from './fence-checker.js';
-import { HostStateChecker } from './host-state-checker.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { SimulatedNode } from '../simulation/node.ts';
+import type { Simulation } from '../simulation/simulation.ts';
+import type { SiteParameters } from './action.ts';
+import { BreakerChecker } from './breaker-checker.ts';
+import { ClaimChecker } from './claim-checker.ts';
+import { FenceChecker } from './fence-checker.ts';
+import { HostStateChecker } from './host-state-checker.ts';
 
 /** Exceeds the sum of all timeouts and retry delays of a run. */
 const maxRunMs = 1_200_000;

@@ -1,13 +1,13 @@
 // Applies the generated actions of one test case to a simulation.
 
-import type { Fault } from '../simulation/faults.js';
-import type { SimulatedNode } from '../simulation/node.js';
-import type { SimulatedProvisioner } from '../simulation/provisioner.js';
-import { Simulation } from '../simulation/simulation.js';
-import type { SimulatedStorage } from '../simulation/storage.js';
-import type { Action, Incident, PlannedFault, SiteParameters } from './action.js';
-import { HelperScenarios } from './helper-scenarios.js';
-import { ModelChecker } from './model-checker.js';
+import type { Fault } from '../simulation/faults.ts';
+import type { SimulatedNode } from '../simulation/node.ts';
+import type { SimulatedProvisioner } from '../simulation/provisioner.ts';
+import { Simulation } from '../simulation/simulation.ts';
+import type { SimulatedStorage } from '../simulation/storage.ts';
+import type { Action, Incident, PlannedFault, SiteParameters } from './action.ts';
+import { HelperScenarios } from './helper-scenarios.ts';
+import { ModelChecker } from './model-checker.ts';
 
 export const times = {
   intervalMs: 20_000,

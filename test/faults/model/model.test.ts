@@ -3,9 +3,9 @@
 
 import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { action, siteParameters } from './action.js';
-import { assertConverges } from './convergence.js';
-import { ModelRunner } from './model-runner.js';
+import { action, siteParameters } from './action.ts';
+import { assertConverges } from './convergence.ts';
+import { ModelRunner } from './model-runner.ts';
 
 const seconds = process.env.FC_SECONDS === undefined ? undefined : Number(process.env.FC_SECONDS);
 const runs = Number(process.env.FC_RUNS ?? (seconds === undefined ? 20 : Number.MAX_SAFE_INTEGER));

@@ -4,27 +4,27 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { getHost } from '../../../services/provisioner/api/get-host.js';
-import { listNodeRecords } from '../../../services/provisioner/api/node-records.js';
-import { createHistoryLoader } from '../../../services/provisioner/api/recorded-events.js';
-import { ControlError } from '../../../services/provisioner/model/control-error.js';
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { takenOver } from '../../../services/provisioner/state/records/changes.js';
-import { NodeRecords } from '../../../services/provisioner/state/records/node-records.js';
-import { summaryOf } from '../../../services/provisioner/state/records/summary.js';
-import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.js';
-import { ListNodeRecordsRequest, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.js';
-import { earliestExpiry } from '../../../shared/model/installation.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { sourcesOf } from '../../support/diagnosis.js';
-import { identity } from '../../support/node-events.js';
-import type { SimulatedProvisioner } from '../simulation/provisioner.js';
-import type { Simulation } from '../simulation/simulation.js';
-import { SimulatedStorage } from '../simulation/storage.js';
-import { action, siteParameters } from './action.js';
-import { ModelRunner } from './model-runner.js';
+import { getHost } from '../../../services/provisioner/api/get-host.ts';
+import { listNodeRecords } from '../../../services/provisioner/api/node-records.ts';
+import { createHistoryLoader } from '../../../services/provisioner/api/recorded-events.ts';
+import { ControlError } from '../../../services/provisioner/model/control-error.ts';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { takenOver } from '../../../services/provisioner/state/records/changes.ts';
+import { NodeRecords } from '../../../services/provisioner/state/records/node-records.ts';
+import { summaryOf } from '../../../services/provisioner/state/records/summary.ts';
+import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.ts';
+import { ListNodeRecordsRequest, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { HostState } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { earliestExpiry } from '../../../shared/model/installation.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { sourcesOf } from '../../support/diagnosis.ts';
+import { identity } from '../../support/node-events.ts';
+import type { SimulatedProvisioner } from '../simulation/provisioner.ts';
+import type { Simulation } from '../simulation/simulation.ts';
+import { SimulatedStorage } from '../simulation/storage.ts';
+import { action, siteParameters } from './action.ts';
+import { ModelRunner } from './model-runner.ts';
 
 const runs = Number(process.env.FC_RUNS ?? 20);
 

@@ -1,15 +1,15 @@
 // Counts a node's reports with the default intervals, and checks that backoff and acknowledgements lose no confirmation.
 
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { installedRun } from '../../../services/provisioner/model/node-record.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { PendingUpdates } from '../../../services/provisioner/updates/rollouts/pending-updates.js';
-import type { Report } from '../../../shared/agent/reports/report.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { memberNames } from '../simulation/cluster.js';
-import { Simulation } from '../simulation/simulation.js';
-import { SimulatedStorage } from '../simulation/storage.js';
+import { installedRun } from '../../../services/provisioner/model/node-record.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { PendingUpdates } from '../../../services/provisioner/updates/rollouts/pending-updates.ts';
+import type { Report } from '../../../shared/agent/reports/report.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { memberNames } from '../simulation/cluster.ts';
+import { Simulation } from '../simulation/simulation.ts';
+import { SimulatedStorage } from '../simulation/storage.ts';
 
 const minuteMs = 60_000;
 

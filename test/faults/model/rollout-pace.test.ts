@@ -2,8 +2,8 @@
 // as 3 s of work that needs the node's stream. ROLLOUT_NODES sets the size.
 
 import { expect, test } from 'vitest';
-import { size } from '../../fleets/sizes.js';
-import { type PaceOptions, PaceSite } from '../../support/harnesses/rollout-pace-harness.js';
+import { size } from '../../fleets/sizes.ts';
+import { type PaceOptions, PaceSite } from '../../support/harnesses/rollout-pace-harness.ts';
 
 const count = size('ROLLOUT_NODES', 3_000);
 const timeout = Math.max(600_000, count * 50);

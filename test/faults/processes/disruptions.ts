@@ -1,10 +1,10 @@
 // Kills, restarts or pauses a scenario's processes while its runs are blocked.
 
-import { linesOf } from '../../support/e2e/json-log.js';
-import { isRunFinished } from './node-history.js';
-import { pause, resume } from './operator.js';
-import type { Scenario } from './scenario.js';
-import type { Disruption } from './variants.js';
+import { linesOf } from '../../support/e2e/json-log.ts';
+import { isRunFinished } from './node-history.ts';
+import { pause, resume } from './operator.ts';
+import type { Scenario } from './scenario.ts';
+import type { Disruption } from './variants.ts';
 
 /**
  * Applies the disruption and restarts any process that it stopped.

@@ -3,20 +3,20 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import * as z from 'zod';
-import { loopbackHost } from '../../../services/mock-node/swarm/names.js';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { nodeChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { learningNodeCredentials } from '../../../shared/grpc/client/node-credentials.js';
-import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { TlsFiles } from '../../../shared/tls/tls-files.js';
-import { proof } from '../../../shared/trust/proof.js';
-import { RotatingTrust } from '../../support/e2e/rotating-trust.js';
-import type { FaultStep } from '../table.js';
-import type { Scenario } from './scenario.js';
+import { loopbackHost } from '../../../services/mock-node/swarm/names.ts';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { NodeAgentServiceClient } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { nodeChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { learningNodeCredentials } from '../../../shared/grpc/client/node-credentials.ts';
+import { writeNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { TlsFiles } from '../../../shared/tls/tls-files.ts';
+import { proof } from '../../../shared/trust/proof.ts';
+import { RotatingTrust } from '../../support/e2e/rotating-trust.ts';
+import type { FaultStep } from '../table.ts';
+import type { Scenario } from './scenario.ts';
 
 const limits = { timeoutMs: 20_000 };
 

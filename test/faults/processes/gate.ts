@@ -2,7 +2,7 @@
 
 import { execFileSync } from 'node:child_process';
 import { closeSync, constants, linkSync, openSync, renameSync, writeSync } from 'node:fs';
-import { until } from '../../../cli/demo/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.ts';
 
 const timeoutMs = 60_000;
 

@@ -3,14 +3,14 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type LogLine, untilLine } from '../../support/e2e/json-log.js';
-import type { FaultName, FaultStep } from '../table.js';
-import { disrupt } from './disruptions.js';
-import { repeatKeyRequest } from './duplicate-request.js';
-import { Gate } from './gate.js';
-import { isRunFinished } from './node-history.js';
-import { Scenario, timeoutMs } from './scenario.js';
-import { intervalFor, type LocalFault, type Variant } from './variants.js';
+import { type LogLine, untilLine } from '../../support/e2e/json-log.ts';
+import type { FaultName, FaultStep } from '../table.ts';
+import { disrupt } from './disruptions.ts';
+import { repeatKeyRequest } from './duplicate-request.ts';
+import { Gate } from './gate.ts';
+import { isRunFinished } from './node-history.ts';
+import { Scenario, timeoutMs } from './scenario.ts';
+import { intervalFor, type LocalFault, type Variant } from './variants.ts';
 
 const steps = ['HELPER', 'CREDENTIALS'] as const satisfies readonly FaultStep[];
 

@@ -1,8 +1,8 @@
 // Reads a node's runs, confirmations and injected faults from the logs of a stack.
 
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
-import type { FirstOutcome } from '../table.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { type LogLine, linesOf } from '../../support/e2e/json-log.ts';
+import type { FirstOutcome } from '../table.ts';
 
 export interface NodeHistory {
   /** The outcome of each run in order, with the reason for failures. `LOST` if no outcome was logged. */

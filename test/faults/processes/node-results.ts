@@ -1,15 +1,15 @@
 // Collects the result of each node in a scenario, and cross-checks the logs, disks and metrics.
 
-import { until } from '../../../cli/demo/launch/until.js';
-import { credentialsOf } from '../../support/e2e/credentials-on-disk.js';
-import { NodeFiles } from '../../support/e2e/node-files.js';
-import { mixedStamps } from '../../support/e2e/nodes-on-disk.js';
-import { processesWith } from '../../support/e2e/processes.js';
-import { profileProblems } from '../../support/e2e/profile-on-disk.js';
-import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
-import type { Cell, FaultStep } from '../table.js';
-import type { NodeHistory } from './node-history.js';
-import { helperSteps, newRelease, type Scenario, timeoutMs } from './scenario.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { credentialsOf } from '../../support/e2e/credentials-on-disk.ts';
+import { NodeFiles } from '../../support/e2e/node-files.ts';
+import { mixedStamps } from '../../support/e2e/nodes-on-disk.ts';
+import { processesWith } from '../../support/e2e/processes.ts';
+import { profileProblems } from '../../support/e2e/profile-on-disk.ts';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.ts';
+import type { Cell, FaultStep } from '../table.ts';
+import type { NodeHistory } from './node-history.ts';
+import { helperSteps, newRelease, type Scenario, timeoutMs } from './scenario.ts';
 
 export interface NodeResult {
   readonly step: FaultStep;

@@ -1,12 +1,12 @@
 // Runs the fault matrix with real discovery, provisioner and mock node processes, over TLS on loopback.
 
 import { describe, expect, test } from 'vitest';
-import { cellName, faults, steps } from '../table.js';
-import { runLocalSteps } from './local-steps.js';
-import { leftoversOf, type NodeResult, resultsOf } from './node-results.js';
-import { runRpcSteps } from './rpc-steps.js';
-import type { Scenario } from './scenario.js';
-import { cellOf, processCellText, stepsOf, type Variant, variants } from './variants.js';
+import { cellName, faults, steps } from '../table.ts';
+import { runLocalSteps } from './local-steps.ts';
+import { leftoversOf, type NodeResult, resultsOf } from './node-results.ts';
+import { runRpcSteps } from './rpc-steps.ts';
+import type { Scenario } from './scenario.ts';
+import { cellOf, processCellText, stepsOf, type Variant, variants } from './variants.ts';
 
 interface Column {
   readonly results: readonly NodeResult[];

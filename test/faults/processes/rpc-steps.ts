@@ -1,14 +1,14 @@
 // Injects faults into the steps that call the node. A disruption is applied while those calls are blocked.
 
 import { existsSync, readFileSync } from 'node:fs';
-import { manifestPath } from '../../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../../shared/agent/state/manifest.js';
-import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
-import type { FaultStep } from '../table.js';
-import { disrupt } from './disruptions.js';
-import type { Gate } from './gate.js';
-import { Scenario } from './scenario.js';
-import { delay, delayMs, intervalFor, stepsOf, type Variant } from './variants.js';
+import { manifestPath } from '../../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../../shared/agent/state/manifest.ts';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.ts';
+import type { FaultStep } from '../table.ts';
+import { disrupt } from './disruptions.ts';
+import type { Gate } from './gate.ts';
+import { Scenario } from './scenario.ts';
+import { delay, delayMs, intervalFor, stepsOf, type Variant } from './variants.ts';
 
 /** The steps with tokens and Ed25519 keys. GENERATE_CSR needs other features, so it has its own scenario. */
 const steps = [

@@ -2,20 +2,20 @@
 
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { identityOf } from '../../../services/mock-node/swarm/names.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { type NodeRoute, webProfile } from '../../support/e2e/init-stack.js';
-import { linesOf } from '../../support/e2e/json-log.js';
-import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.js';
-import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
-import { temporaryDirectory } from '../../support/temporary-directory.js';
-import type { FaultStep } from '../table.js';
-import { Gate } from './gate.js';
-import { historyOf, isConfirmation, isRunFinished, type NodeHistory } from './node-history.js';
+import type { ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { identityOf } from '../../../services/mock-node/swarm/names.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { type NodeRoute, webProfile } from '../../support/e2e/init-stack.ts';
+import { linesOf } from '../../support/e2e/json-log.ts';
+import { prepareKeylessStack, prepareStack } from '../../support/e2e/workspace.ts';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import type { FaultStep } from '../table.ts';
+import { Gate } from './gate.ts';
+import { historyOf, isConfirmation, isRunFinished, type NodeHistory } from './node-history.ts';
 
 export interface ScenarioOptions {
   /** The steps to test. Each has its own node. */

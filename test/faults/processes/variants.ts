@@ -1,6 +1,6 @@
 // The variants of each fault that are tested with real processes, and the cells in which they differ from the matrix.
 
-import type { NodeRoute } from '../../support/e2e/init-stack.js';
+import type { NodeRoute } from '../../support/e2e/init-stack.ts';
 import {
   type Cell,
   cellText,
@@ -9,7 +9,7 @@ import {
   type FirstOutcome,
   steps,
   table,
-} from '../table.js';
+} from '../table.ts';
 
 /** The action that the test takes once every run is blocked at its step. */
 export type Disruption =

@@ -1,9 +1,9 @@
 // Cheap substitutes for the certificates and keys that a node generates, to keep the simulation fast.
 
 import { generateKeyPairSync, randomBytes } from 'node:crypto';
-import type { CsrSubject, CsrWithKey } from '../../../shared/agent/core/own-keys.js';
-import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import { makeCsr } from '../../support/csr-maker.js';
+import type { CsrSubject, CsrWithKey } from '../../../shared/agent/core/own-keys.ts';
+import type { BootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import { makeCsr } from '../../support/csr-maker.ts';
 
 /** Shared by all certificates, because the simulation never signs with it. */
 const key = generateKeyPairSync('ed25519').privateKey;

@@ -1,8 +1,8 @@
 // The settings and the shared leases of a simulated cluster.
 
-import type { MemberConfig } from '../../../services/provisioner/settings/cluster.js';
-import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.js';
-import { Secret } from '../../../shared/trust/secret.js';
+import type { MemberConfig } from '../../../services/provisioner/settings/cluster.ts';
+import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
 
 export const memberNames = ['a', 'b'] as const;
 

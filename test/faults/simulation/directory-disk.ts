@@ -4,7 +4,7 @@ import fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { Files } from '../../../shared/agent/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
 
 /** By relative path, parents first. A directory has no content. */
 export type DiskImage = ReadonlyMap<string, { readonly mode: number; readonly content: string | undefined }>;

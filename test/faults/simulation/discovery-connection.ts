@@ -1,15 +1,15 @@
 // An in-process connection from the provisioner to the simulated discovery service, using the real wire encoding.
 
 import { status } from '@grpc/grpc-js';
-import { domainPosition, encodeEvent, encodeSynced } from '../../../services/discovery/api/convert.js';
-import type { WatchItem } from '../../../services/discovery/watch/watch.js';
-import type { ConnectDiscovery } from '../../../services/provisioner/cycle/sightings/watch.js';
-import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { parseFingerprint } from '../../../shared/trust/node-key.js';
-import type { SimulatedDiscovery } from './discovery.js';
-import type { ProcessInstance } from './process-instance.js';
+import { domainPosition, encodeEvent, encodeSynced } from '../../../services/discovery/api/convert.ts';
+import type { WatchItem } from '../../../services/discovery/watch/watch.ts';
+import type { ConnectDiscovery } from '../../../services/provisioner/cycle/sightings/watch.ts';
+import { WatchNodesResponse } from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { parseFingerprint } from '../../../shared/trust/node-key.ts';
+import type { SimulatedDiscovery } from './discovery.ts';
+import type { ProcessInstance } from './process-instance.ts';
 
 /**
  * @param proc the provisioner process; when it exits, its streams end without a callback

@@ -1,32 +1,32 @@
 // One simulated discovery process: the real registry and sighting cycles, without a network.
 
 import { status } from '@grpc/grpc-js';
-import type { Report } from '../../../services/discovery/model/announcement.js';
-import { defaultComponent } from '../../../services/discovery/model/node.js';
-import type { Prober } from '../../../services/discovery/model/prober.js';
-import { Cycles } from '../../../services/discovery/probes/cycles.js';
-import { TargetProbes } from '../../../services/discovery/probes/target-probes.js';
-import { Targets } from '../../../services/discovery/probes/targets.js';
-import { Ticker } from '../../../services/discovery/probes/ticker.js';
-import { Registry } from '../../../services/discovery/registry/registry.js';
-import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
-import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.js';
-import { CheckInPacer } from '../../../services/discovery/reports/check-in-pacer.js';
-import { Intake } from '../../../services/discovery/reports/intake.js';
-import { RepeatBackoff } from '../../../services/discovery/reports/repeat-backoff.js';
-import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.js';
-import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.js';
-import { EventLog, type Position } from '../../../services/discovery/watch/event-log.js';
-import { everyNode } from '../../../services/discovery/watch/filter.js';
-import { type WatchItem, watch } from '../../../services/discovery/watch/watch.js';
-import type { Report as NodeReport } from '../../../shared/agent/reports/report.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import { RecentRefusals } from '../../../shared/refusals/recent-refusals.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
-import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.js';
-import { ProcessInstance } from './process-instance.js';
+import type { Report } from '../../../services/discovery/model/announcement.ts';
+import { defaultComponent } from '../../../services/discovery/model/node.ts';
+import type { Prober } from '../../../services/discovery/model/prober.ts';
+import { Cycles } from '../../../services/discovery/probes/cycles.ts';
+import { TargetProbes } from '../../../services/discovery/probes/target-probes.ts';
+import { Targets } from '../../../services/discovery/probes/targets.ts';
+import { Ticker } from '../../../services/discovery/probes/ticker.ts';
+import { Registry } from '../../../services/discovery/registry/registry.ts';
+import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.ts';
+import { CapacityEstimator } from '../../../services/discovery/reports/capacity-estimator.ts';
+import { CheckInPacer } from '../../../services/discovery/reports/check-in-pacer.ts';
+import { Intake } from '../../../services/discovery/reports/intake.ts';
+import { RepeatBackoff } from '../../../services/discovery/reports/repeat-backoff.ts';
+import { ReportRateLimiter } from '../../../services/discovery/reports/report-rate-limiter.ts';
+import { SourceRateLimiter } from '../../../services/discovery/reports/source-rates.ts';
+import { EventLog, type Position } from '../../../services/discovery/watch/event-log.ts';
+import { everyNode } from '../../../services/discovery/watch/filter.ts';
+import { type WatchItem, watch } from '../../../services/discovery/watch/watch.ts';
+import type { Report as NodeReport } from '../../../shared/agent/reports/report.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import { RecentRefusals } from '../../../shared/refusals/recent-refusals.ts';
+import { verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import type { ProvisioningClaims } from '../../../shared/trust/provisioning-token.ts';
+import { ProcessInstance } from './process-instance.ts';
 
 export interface SimulatedDiscoveryOptions {
   readonly clock: Clock;

@@ -1,9 +1,9 @@
 // Records the events of all simulated provisioners, groups them by node and detects inconsistent sequences.
 
-import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { OutcomeKind } from '../../../services/provisioner/model/outcome.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity, RunId } from '../../../shared/model/identity.js';
+import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { OutcomeKind } from '../../../services/provisioner/model/outcome.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
 
 export interface RecordedRun {
   readonly runId: RunId;

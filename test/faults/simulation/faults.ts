@@ -1,6 +1,6 @@
 // Schedules faults for individual calls between the simulated components.
 
-import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.js';
+import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.ts';
 
 /**
  * A place for fault injection: a node RPC, a node's report or hook, the helper process, the signing files, the

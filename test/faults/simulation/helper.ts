@@ -1,13 +1,13 @@
 // The simulated helper process: parses the real input, prints the test's reply and applies injected faults.
 
-import { Bytes } from '../../../services/provisioner/content/helper/spawner/bytes.js';
-import type { ProgramRunner } from '../../../services/provisioner/content/helper/spawner/client.js';
-import type { ProgramResult } from '../../../services/provisioner/content/helper/spawner/connection.js';
-import type { ProgramEnd } from '../../../services/provisioner/content/helper/spawner/protocol.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Faults } from './faults.js';
-import type { ProcessInstance, RealWork } from './process-instance.js';
-import type { Decide, HelperInput } from './site.js';
+import { Bytes } from '../../../services/provisioner/content/helper/spawner/bytes.ts';
+import type { ProgramRunner } from '../../../services/provisioner/content/helper/spawner/client.ts';
+import type { ProgramResult } from '../../../services/provisioner/content/helper/spawner/connection.ts';
+import type { ProgramEnd } from '../../../services/provisioner/content/helper/spawner/protocol.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Faults } from './faults.ts';
+import type { ProcessInstance, RealWork } from './process-instance.ts';
+import type { Decide, HelperInput } from './site.ts';
 
 export interface SimulatedHelperOptions {
   readonly clock: Clock;

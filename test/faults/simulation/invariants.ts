@@ -1,9 +1,9 @@
 // The invariants that must hold under any fault. They are checked whenever the simulation is idle, and at the end.
 
-import type { EventHistory } from './event-history.js';
-import type { SimulatedNode } from './node.js';
-import type { SimulatedProvisioner } from './provisioner.js';
-import { waitProblems } from './wait-checks.js';
+import type { EventHistory } from './event-history.ts';
+import type { SimulatedNode } from './node.ts';
+import type { SimulatedProvisioner } from './provisioner.ts';
+import { waitProblems } from './wait-checks.ts';
 
 export class Invariants {
   readonly #violations = new Set<string>();

@@ -1,17 +1,17 @@
 // Simulates the signer of TLS certificates.
 
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
-import { CertificateIssuer } from '../../../services/provisioner/content/certificates/issuer.js';
+import { CertificateIssuer } from '../../../services/provisioner/content/certificates/issuer.ts';
 import {
   type LocalAuthority,
   LocalSigner,
   parseAuthority,
-} from '../../../services/provisioner/content/certificates/local-signer.js';
-import { type Signer, SignerError } from '../../../services/provisioner/content/certificates/signer.js';
-import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
-import { sleep } from '../../../shared/async/clock.js';
-import { issueCertificate } from '../../../shared/trust/issue-certificate.js';
-import type { SimulatedSigningOptions } from './signing.js';
+} from '../../../services/provisioner/content/certificates/local-signer.ts';
+import { type Signer, SignerError } from '../../../services/provisioner/content/certificates/signer.ts';
+import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import { issueCertificate } from '../../../shared/trust/issue-certificate.ts';
+import type { SimulatedSigningOptions } from './signing.ts';
 
 const timeoutMs = 10_000;
 const sshAuthority = { current: generateKeyPairSync('ed25519').privateKey };

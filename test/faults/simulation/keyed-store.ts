@@ -1,11 +1,11 @@
 // One provisioner process's view of the keyed store, with injected faults at each write.
 
-import type { KeyedContents } from '../../../services/provisioner/state/store/keyed-rows.js';
-import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
-import { StoreError } from '../../../services/provisioner/state/store/log-store.js';
-import type { Faults } from './faults.js';
-import type { ProcessInstance } from './process-instance.js';
+import type { KeyedContents } from '../../../services/provisioner/state/store/keyed-rows.ts';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.ts';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.ts';
+import { StoreError } from '../../../services/provisioner/state/store/log-store.ts';
+import type { Faults } from './faults.ts';
+import type { ProcessInstance } from './process-instance.ts';
 
 export class CopyableKeyedStore extends MemoryKeyedStore {
   static of({ rows, counters }: KeyedContents): CopyableKeyedStore {

@@ -4,17 +4,17 @@ import { generateKeyPairSync, hash } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { appendFileSync, writeSync } from 'node:fs';
 import { onTestFinished, vi } from 'vitest';
-import type { SpawnHook } from '../../../services/agent/platform/hooks.js';
-import { LinuxPlatform } from '../../../services/agent/platform/linux-platform.js';
-import type { SiteProbe } from '../../../services/agent/platform/reconnect.js';
-import { digestOfFacts, type Facts } from '../../../shared/agent/core/inventory.js';
-import * as metadata from '../../../shared/files/metadata.js';
-import type { FileRules } from '../../../shared/model/file-rules.js';
-import { rawPublicKey } from '../../../shared/trust/raw-keys.js';
-import { formatSshKey } from '../../../shared/trust/ssh.js';
-import { type DirectoryDisk, readIfExists, synchronousFiles } from './directory-disk.js';
-import type { Faults } from './faults.js';
-import type { AgentProcess, Machine } from './node.js';
+import type { SpawnHook } from '../../../services/agent/platform/hooks.ts';
+import { LinuxPlatform } from '../../../services/agent/platform/linux-platform.ts';
+import type { SiteProbe } from '../../../services/agent/platform/reconnect.ts';
+import { digestOfFacts, type Facts } from '../../../shared/agent/core/inventory.ts';
+import * as metadata from '../../../shared/files/metadata.ts';
+import type { FileRules } from '../../../shared/model/file-rules.ts';
+import { rawPublicKey } from '../../../shared/trust/raw-keys.ts';
+import { formatSshKey } from '../../../shared/trust/ssh.ts';
+import { type DirectoryDisk, readIfExists, synchronousFiles } from './directory-disk.ts';
+import type { Faults } from './faults.ts';
+import type { AgentProcess, Machine } from './node.ts';
 
 export interface SimulatedService {
   /** Relative to the disk's root. */

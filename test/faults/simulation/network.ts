@@ -2,8 +2,8 @@
 // and errors.
 
 import { status } from '@grpc/grpc-js';
-import { ReplyError, toCallFailure } from '../../../services/provisioner/cycle/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.js';
+import { ReplyError, toCallFailure } from '../../../services/provisioner/cycle/node-client/convert.ts';
+import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.ts';
 import {
   type Caller,
   type CallFailure,
@@ -12,16 +12,16 @@ import {
   type FirstContact,
   type NodeAddress,
   NodeCallError,
-} from '../../../services/provisioner/model/node-agent.js';
-import { toRpcError } from '../../../shared/agent/api/refusals.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { ReceivedNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { proof } from '../../../shared/trust/proof.js';
-import { type CallFaults, type Faults, never } from './faults.js';
-import type { NodeBoot, SimulatedNode } from './node.js';
-import { createNodeAgent, type Invoke } from './node-agent.js';
-import type { ProcessInstance } from './process-instance.js';
+} from '../../../services/provisioner/model/node-agent.ts';
+import { toRpcError } from '../../../shared/agent/api/refusals.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { ReceivedNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { proof } from '../../../shared/trust/proof.ts';
+import { type CallFaults, type Faults, never } from './faults.ts';
+import type { NodeBoot, SimulatedNode } from './node.ts';
+import { createNodeAgent, type Invoke } from './node-agent.ts';
+import type { ProcessInstance } from './process-instance.ts';
 
 export interface NetworkOptions {
   readonly clock: Clock;

@@ -10,23 +10,23 @@ import {
   toNodeKey,
   toNodeToken,
   toRunStatus,
-} from '../../../services/provisioner/cycle/node-client/convert.js';
-import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.js';
-import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.js';
+} from '../../../services/provisioner/cycle/node-client/convert.ts';
+import type { NodeRpc } from '../../../services/provisioner/cycle/node-client/node-client.ts';
+import type { Caller, CallLimits, NodeAgent } from '../../../services/provisioner/model/node-agent.ts';
 import {
   fromAgentInfo,
   fromInventory,
   fromRunRecord,
   toConfiguration,
   toSubject,
-} from '../../../shared/agent/api/convert.js';
-import type { Agent } from '../../../shared/agent/core/agent.js';
-import type { Call } from '../../../shared/agent/core/call.js';
+} from '../../../shared/agent/api/convert.ts';
+import type { Agent } from '../../../shared/agent/core/agent.ts';
+import type { Call } from '../../../shared/agent/core/call.ts';
 import {
   ConfigureRequest,
   GenerateCsrRequest,
   IdentifyResponse,
-} from '../../../shared/gen/slipway/node/v1/node.js';
+} from '../../../shared/gen/slipway/node/v1/node.ts';
 
 /** Calls the agent and converts its reply to the provisioner's types. */
 export type Invoke<T> = (agent: Agent, call: Call, certificateSha256: string) => Promise<T>;

@@ -1,26 +1,26 @@
 // A simulated machine: by default a mock node on a fake disk. A test can start, crash and reboot it.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
-import { Node, type Phase } from '../../../services/mock-node/swarm/node.js';
-import type { Agent } from '../../../shared/agent/core/agent.js';
-import type { Platform } from '../../../shared/agent/core/platform.js';
-import type { Report } from '../../../shared/agent/reports/report.js';
-import type { Files } from '../../../shared/agent/state/files.js';
-import { NodeKey } from '../../../shared/agent/state/node-key.js';
-import { NodeStore } from '../../../shared/agent/state/node-store.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import type { Identity, RunId } from '../../../shared/model/identity.js';
-import { type Logger, loggerTo } from '../../../shared/telemetry/logger.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { CrashingFiles } from '../../support/fakes/crashing-files.js';
-import type { FakeClock } from '../../support/fakes/fake-clock.js';
-import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
-import { newCertificate, newCsr } from './boot-keys.js';
-import { withPowerLossCallback } from './power-loss.js';
-import { ProcessInstance } from './process-instance.js';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.ts';
+import { Node, type Phase } from '../../../services/mock-node/swarm/node.ts';
+import type { Agent } from '../../../shared/agent/core/agent.ts';
+import type { Platform } from '../../../shared/agent/core/platform.ts';
+import type { Report } from '../../../shared/agent/reports/report.ts';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import { NodeKey } from '../../../shared/agent/state/node-key.ts';
+import { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import type { Identity, RunId } from '../../../shared/model/identity.ts';
+import { type Logger, loggerTo } from '../../../shared/telemetry/logger.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { CrashingFiles } from '../../support/fakes/crashing-files.ts';
+import type { FakeClock } from '../../support/fakes/fake-clock.ts';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.ts';
+import { newCertificate, newCsr } from './boot-keys.ts';
+import { withPowerLossCallback } from './power-loss.ts';
+import { ProcessInstance } from './process-instance.ts';
 
 /** One process of a node's agent. Its clock stops when it exits. */
 export interface AgentProcess {

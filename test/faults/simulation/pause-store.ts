@@ -1,6 +1,6 @@
 // An in-memory pause store that survives restarts of the simulated provisioner.
 
-import type { PauseRecord, PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
+import type { PauseRecord, PauseStore } from '../../../services/provisioner/state/store/pause-store.ts';
 
 export class MemoryPauseStore implements PauseStore {
   readonly pollMs?: number;

@@ -1,15 +1,15 @@
 // Connects the members of a simulated cluster, with direct calls in place of the peer service.
 
-import { ClusterPlanPeers, parseShareRequest } from '../../../services/provisioner/api/cluster/plan-peers.js';
-import { parseQuery, peerSurveyor } from '../../../services/provisioner/api/cluster/surveys.js';
-import type { Membership } from '../../../services/provisioner/cluster/membership.js';
-import { PeerSettings } from '../../../services/provisioner/cluster/peer-settings.js';
-import type { Member } from '../../../services/provisioner/model/member.js';
-import type { SurveyPeers } from '../../../services/provisioner/monitoring/selection/coverage.js';
-import { type Clock, raceAbort } from '../../../shared/async/clock.js';
-import { RevisionFiles } from '../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import type { SimulatedProvisioner } from './provisioner.js';
+import { ClusterPlanPeers, parseShareRequest } from '../../../services/provisioner/api/cluster/plan-peers.ts';
+import { parseQuery, peerSurveyor } from '../../../services/provisioner/api/cluster/surveys.ts';
+import type { Membership } from '../../../services/provisioner/cluster/membership.ts';
+import { PeerSettings } from '../../../services/provisioner/cluster/peer-settings.ts';
+import type { Member } from '../../../services/provisioner/model/member.ts';
+import type { SurveyPeers } from '../../../services/provisioner/monitoring/selection/coverage.ts';
+import { type Clock, raceAbort } from '../../../shared/async/clock.ts';
+import { RevisionFiles } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import type { SimulatedProvisioner } from './provisioner.ts';
 
 export interface PeerOptions {
   readonly membership: Membership;

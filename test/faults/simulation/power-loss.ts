@@ -1,7 +1,7 @@
 // Wraps a fake disk so that its power loss can crash the whole simulated machine.
 
-import type { Files } from '../../../shared/agent/state/files.js';
-import { PowerLossError } from '../../support/fakes/crashing-files.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import { PowerLossError } from '../../support/fakes/crashing-files.ts';
 
 /** @param onPowerLoss called when an operation fails with PowerLossError */
 export function withPowerLossCallback(files: Files, onPowerLoss: () => void): Files {

@@ -1,8 +1,8 @@
 // Lets discovery probe the simulated nodes.
 
-import type { Prober } from '../../../services/discovery/model/prober.js';
-import { verifyNodeKey } from '../../../shared/trust/node-key.js';
-import type { SimulatedNode } from './node.js';
+import type { Prober } from '../../../services/discovery/model/prober.ts';
+import { verifyNodeKey } from '../../../shared/trust/node-key.ts';
+import type { SimulatedNode } from './node.ts';
 
 /** @param nodeAt returns the machine at an address, even if it is down */
 export function simulatedProber(nodeAt: (address: string) => SimulatedNode | undefined): Prober {

@@ -1,7 +1,7 @@
 // The lifetime of a simulated process. When it ends, its timers, disk access and pending promises stop silently.
 
-import type { Files } from '../../../shared/agent/state/files.js';
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
 
 export class ProcessInstance {
   readonly #end = new AbortController();

@@ -1,10 +1,10 @@
 // Runs the compression of revisions and the reads of secrets in a repeatable order, while simulated time stands still.
 
 import { onTestFinished, vi } from 'vitest';
-import { WatchedSecret } from '../../../services/provisioner/content/profiles/secrets/watched-secret.js';
-import * as archive from '../../../services/provisioner/updates/revisions/archive.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { readIfExists } from './directory-disk.js';
+import { WatchedSecret } from '../../../services/provisioner/content/profiles/secrets/watched-secret.ts';
+import * as archive from '../../../services/provisioner/updates/revisions/archive.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { readIfExists } from './directory-disk.ts';
 
 /** It applies until the test ends, so a test can have only one. */
 export class ProfileIo {

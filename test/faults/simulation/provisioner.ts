@@ -1,50 +1,50 @@
 // One simulated provisioner process: the production wiring with a simulated network, helper and storage.
 
 import { randomUUID } from 'node:crypto';
-import type { Publishing } from '../../../services/provisioner/api/revision-service.js';
-import { Membership } from '../../../services/provisioner/cluster/membership.js';
-import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.js';
-import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
-import type { ProfileSource } from '../../../services/provisioner/content/profiles/profile-source.js';
-import type { OperatorPause } from '../../../services/provisioner/cycle/queue/pause.js';
-import type { EventSink } from '../../../services/provisioner/model/event.js';
-import type { NodeAgent } from '../../../services/provisioner/model/node-agent.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import type { Overview } from '../../../services/provisioner/monitoring/status/overview.js';
+import type { Publishing } from '../../../services/provisioner/api/revision-service.ts';
+import { Membership } from '../../../services/provisioner/cluster/membership.ts';
+import { type ProvisionerConfig, provisionerSchema } from '../../../services/provisioner/config.ts';
+import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.ts';
+import type { ProfileSource } from '../../../services/provisioner/content/profiles/profile-source.ts';
+import type { OperatorPause } from '../../../services/provisioner/cycle/queue/pause.ts';
+import type { EventSink } from '../../../services/provisioner/model/event.ts';
+import type { NodeAgent } from '../../../services/provisioner/model/node-agent.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import type { Overview } from '../../../services/provisioner/monitoring/status/overview.ts';
 import {
   openPublishedProfiles,
   type PublishedProfiles,
-} from '../../../services/provisioner/startup/published-profiles.js';
-import type { Trust } from '../../../services/provisioner/startup/trust.js';
-import type { DatabaseHealth } from '../../../services/provisioner/state/store/database-health.js';
-import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
-import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.js';
-import type { NodeRecordStore } from '../../../services/provisioner/state/store/node-record-store.js';
-import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.js';
-import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
-import type { ChangeContext } from '../../../services/provisioner/updates/changes/context.js';
-import { RevisionStore } from '../../../services/provisioner/updates/revisions/revision-store.js';
-import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import { mergeRefusals } from '../../../shared/refusals/recent-refusals.js';
-import type { Logger } from '../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../shared/telemetry/metrics.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import type { FakeClock } from '../../support/fakes/fake-clock.js';
-import { noRecordedEvents } from '../../support/node-records.js';
-import type { SimulatedDiscovery } from './discovery.js';
-import { connectDiscovery } from './discovery-connection.js';
-import type { Faults } from './faults.js';
-import { simulatedHelper } from './helper.js';
-import { type Authorities, simulatedIssuer } from './issuer.js';
-import { simulatedKeyedStore } from './keyed-store.js';
-import type { Network } from './network.js';
-import { connectPeers, type SimulatedPeers } from './peers.js';
-import { ProcessInstance, type RealWork } from './process-instance.js';
-import { simulatedSigning } from './signing.js';
-import type { Decide, Site } from './site.js';
-import type { SimulatedStorage } from './storage.js';
+} from '../../../services/provisioner/startup/published-profiles.ts';
+import type { Trust } from '../../../services/provisioner/startup/trust.ts';
+import type { DatabaseHealth } from '../../../services/provisioner/state/store/database-health.ts';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.ts';
+import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.ts';
+import type { NodeRecordStore } from '../../../services/provisioner/state/store/node-record-store.ts';
+import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.ts';
+import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.ts';
+import type { ChangeContext } from '../../../services/provisioner/updates/changes/context.ts';
+import { RevisionStore } from '../../../services/provisioner/updates/revisions/revision-store.ts';
+import { createProvisioner, type Provisioner } from '../../../services/provisioner/wiring.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { mergeRefusals } from '../../../shared/refusals/recent-refusals.ts';
+import type { Logger } from '../../../shared/telemetry/logger.ts';
+import { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import type { FakeClock } from '../../support/fakes/fake-clock.ts';
+import { noRecordedEvents } from '../../support/node-records.ts';
+import type { SimulatedDiscovery } from './discovery.ts';
+import { connectDiscovery } from './discovery-connection.ts';
+import type { Faults } from './faults.ts';
+import { simulatedHelper } from './helper.ts';
+import { type Authorities, simulatedIssuer } from './issuer.ts';
+import { simulatedKeyedStore } from './keyed-store.ts';
+import type { Network } from './network.ts';
+import { connectPeers, type SimulatedPeers } from './peers.ts';
+import { ProcessInstance, type RealWork } from './process-instance.ts';
+import { simulatedSigning } from './signing.ts';
+import type { Decide, Site } from './site.ts';
+import type { SimulatedStorage } from './storage.ts';
 
 /** The production defaults, plus the settings that have none. */
 export const defaultSettings = provisionerSchema.parse({

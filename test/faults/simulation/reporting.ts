@@ -1,10 +1,10 @@
 // Delivers a node's reports to discovery, with injected loss, duplication and delay.
 
 import { status } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import { RpcError } from '../../../shared/grpc/errors.js';
-import type { SimulatedDiscovery } from './discovery.js';
-import { type CallFaults, type Faults, never } from './faults.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import { RpcError } from '../../../shared/grpc/errors.ts';
+import type { SimulatedDiscovery } from './discovery.ts';
+import { type CallFaults, type Faults, never } from './faults.ts';
 
 export interface ReportingOptions {
   readonly clock: Clock;

@@ -3,23 +3,23 @@
 import { randomUUID } from 'node:crypto';
 import { appendFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { loadPendingRestore, pendingFiles } from '../../../services/provisioner/restore/pending-restore.js';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { loadPendingRestore, pendingFiles } from '../../../services/provisioner/restore/pending-restore.ts';
 import {
   createKeyedJournal,
   openKeyedJournal,
-} from '../../../services/provisioner/state/store/local/keyed-journal.js';
+} from '../../../services/provisioner/state/store/local/keyed-journal.ts';
 import {
   createRecordJournal,
   openRecordJournal,
-} from '../../../services/provisioner/state/store/local/record-journal.js';
-import { exportEmbedded } from '../../../services/provisioner/state/store/snapshot/export.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { memoryDirectory } from './directory-disk.js';
-import { CopyableKeyedStore } from './keyed-store.js';
-import { MemoryPauseStore } from './pause-store.js';
-import type { SimulatedStorage } from './storage.js';
+} from '../../../services/provisioner/state/store/local/record-journal.ts';
+import { exportEmbedded } from '../../../services/provisioner/state/store/snapshot/export.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { memoryDirectory } from './directory-disk.ts';
+import { CopyableKeyedStore } from './keyed-store.ts';
+import { MemoryPauseStore } from './pause-store.ts';
+import type { SimulatedStorage } from './storage.ts';
 
 export interface Stores {
   readonly keyedStore: CopyableKeyedStore;

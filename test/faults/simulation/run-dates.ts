@@ -1,9 +1,9 @@
 // Dates runs by the simulated clock. The provisioner reads a run's date from its ID, which has the real time.
 
 import { onTestFinished, vi } from 'vitest';
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import * as runIds from '../../../services/provisioner/model/run-id.js';
-import type { Simulation } from './simulation.js';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import * as runIds from '../../../services/provisioner/model/run-id.ts';
+import type { Simulation } from './simulation.ts';
 
 /** Applies until the test ends. Returns the function that must receive every event. */
 export function simulateRunDates(simulation: Simulation): (event: ProvisioningEvent) => void {

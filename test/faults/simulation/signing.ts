@@ -1,10 +1,10 @@
 // Simulates the files that sign server tokens.
 
-import type { SigningSource } from '../../../services/provisioner/content/tokens/signing.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { ServerTokenIssuer } from '../../../shared/trust/server-token.js';
-import type { Faults } from './faults.js';
-import type { ProcessInstance, RealWork } from './process-instance.js';
+import type { SigningSource } from '../../../services/provisioner/content/tokens/signing.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { ServerTokenIssuer } from '../../../shared/trust/server-token.ts';
+import type { Faults } from './faults.ts';
+import type { ProcessInstance, RealWork } from './process-instance.ts';
 
 export interface SimulatedSigningOptions {
   readonly clock: Clock;

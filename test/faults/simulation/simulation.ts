@@ -1,36 +1,36 @@
 // Simulates a whole site in one process: provisioner, discovery and mock nodes, with a fake clock and fault
 // injection.
 
-import type { ProvisionerConfig } from '../../../services/provisioner/config.js';
-import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.js';
-import type { Report } from '../../../shared/agent/reports/report.js';
-import { ignoreErrors } from '../../../shared/errors.js';
-import { parseIdentity } from '../../../shared/model/identity.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../../support/fakes/fake-clock.js';
-import { clusterTimes, memberConfig, memberNames, SharedOwnershipStore } from './cluster.js';
-import { SimulatedDiscovery } from './discovery.js';
-import { EventHistory } from './event-history.js';
-import { Faults } from './faults.js';
-import { Invariants } from './invariants.js';
-import { CopyableKeyedStore } from './keyed-store.js';
-import { Network } from './network.js';
-import { type Machine, SimulatedNode } from './node.js';
-import { MemoryPauseStore } from './pause-store.js';
-import { simulatedProber } from './prober.js';
-import { RealWork } from './process-instance.js';
-import { ProfileIo } from './profile-io.js';
+import type { ProvisionerConfig } from '../../../services/provisioner/config.ts';
+import type { PauseStore } from '../../../services/provisioner/state/store/pause-store.ts';
+import type { Report } from '../../../shared/agent/reports/report.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { parseIdentity } from '../../../shared/model/identity.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { FakeClock, settle } from '../../support/fakes/fake-clock.ts';
+import { clusterTimes, memberConfig, memberNames, SharedOwnershipStore } from './cluster.ts';
+import { SimulatedDiscovery } from './discovery.ts';
+import { EventHistory } from './event-history.ts';
+import { Faults } from './faults.ts';
+import { Invariants } from './invariants.ts';
+import { CopyableKeyedStore } from './keyed-store.ts';
+import { Network } from './network.ts';
+import { type Machine, SimulatedNode } from './node.ts';
+import { MemoryPauseStore } from './pause-store.ts';
+import { simulatedProber } from './prober.ts';
+import { RealWork } from './process-instance.ts';
+import { ProfileIo } from './profile-io.ts';
 import {
   defaultSettings,
   type ProvisionerExtensions,
   SimulatedProvisioner,
   type SimulatedProvisionerOptions,
-} from './provisioner.js';
-import { sendReport } from './reporting.js';
-import { type Decide, Site } from './site.js';
-import type { SimulatedStorage } from './storage.js';
+} from './provisioner.ts';
+import { sendReport } from './reporting.ts';
+import { type Decide, Site } from './site.ts';
+import type { SimulatedStorage } from './storage.ts';
 
 export interface SimulationOptions extends ProvisionerExtensions {
   /** Default: jwt and ed25519. */

@@ -1,10 +1,10 @@
 // The simulated site's keys, tokens and default helper reply.
 
 import { createPublicKey, X509Certificate } from 'node:crypto';
-import { Secret } from '../../../shared/trust/secret.js';
-import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.js';
-import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.js';
-import { SiteKeys } from '../../support/site-keys.js';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../shared/trust/server-token.ts';
+import { makeAuthority, makeCertificate, type TestCertificate } from '../../support/certificates.ts';
+import { SiteKeys } from '../../support/site-keys.ts';
 
 /** The fields of the helper's input that the simulation uses. */
 export interface HelperInput {

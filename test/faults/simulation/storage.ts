@@ -1,15 +1,15 @@
 // An event log and a record store that outlast a simulated provisioner. Events are stored in their wire format.
 
 import { randomUUID } from 'node:crypto';
-import { eventEncoder } from '../../../services/provisioner/api/convert-event.js';
-import { recordedEvents } from '../../../services/provisioner/api/recorded-events.js';
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { LogEvent } from '../../../services/provisioner/model/log-reader.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { headerOf } from '../../../services/provisioner/state/events/log/header.js';
-import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.js';
-import type { LogStore } from '../../../services/provisioner/state/store/log-store.js';
-import type { LoadedRecords } from '../../../services/provisioner/state/store/node-record-store.js';
+import { eventEncoder } from '../../../services/provisioner/api/convert-event.ts';
+import { recordedEvents } from '../../../services/provisioner/api/recorded-events.ts';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { LogEvent } from '../../../services/provisioner/model/log-reader.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { headerOf } from '../../../services/provisioner/state/events/log/header.ts';
+import { MemoryRecordStore } from '../../../services/provisioner/state/store/local/memory-record-store.ts';
+import type { LogStore } from '../../../services/provisioner/state/store/log-store.ts';
+import type { LoadedRecords } from '../../../services/provisioner/state/store/node-record-store.ts';
 
 export class SimulatedStorage {
   readonly records = new MemoryRecordStore();

@@ -1,9 +1,9 @@
 // Checks that the status of a host always explains what it is waiting for.
 
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
-import { diagnose } from '../../../services/provisioner/monitoring/diagnosis/diagnose.js';
-import type { HostDetails } from '../../../services/provisioner/monitoring/status/host-queries.js';
-import { quietSite } from '../../support/diagnosis.js';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.ts';
+import { diagnose } from '../../../services/provisioner/monitoring/diagnosis/diagnose.ts';
+import type { HostDetails } from '../../../services/provisioner/monitoring/status/host-queries.ts';
+import { quietSite } from '../../support/diagnosis.ts';
 
 /**
  * Reports the ways in which a host's status fails to explain its state.

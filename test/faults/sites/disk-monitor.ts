@@ -1,8 +1,8 @@
 // Polls all node disks during provisioning, to detect inconsistent states that a crash would leave behind.
 
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.ts';
 
 export interface DiskObservations {
   /** How many times all disks were read. */

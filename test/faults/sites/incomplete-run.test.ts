@@ -1,17 +1,17 @@
 // Breaks a real node's connection between Configure and Restart, and checks that a later run recovers the node.
 
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { agentFlags } from '../../support/e2e/init-stack.js';
-import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.js';
-import { launchNode } from '../../support/e2e/lone-node.js';
-import { NodeFiles } from '../../support/e2e/node-files.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import type { FaultProxy } from '../../support/fault-proxy.js';
-import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
-import { startProxy } from './proxy.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { agentFlags } from '../../support/e2e/init-stack.ts';
+import { type LogLine, linesOf, untilLine } from '../../support/e2e/json-log.ts';
+import { launchNode } from '../../support/e2e/lone-node.ts';
+import { NodeFiles } from '../../support/e2e/node-files.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import type { FaultProxy } from '../../support/fault-proxy.ts';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.ts';
+import { startProxy } from './proxy.ts';
 
 const identity = 'far.example.net';
 

@@ -3,19 +3,19 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, test } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { startAnotherSwarm } from '../../support/e2e/another-swarm.js';
-import { untilCommitted, untilConfirmed } from '../../support/e2e/confirmed.js';
-import { agentFlags } from '../../support/e2e/init-stack.js';
-import { LogLines } from '../../support/e2e/log-lines.js';
-import { filesOfNodes } from '../../support/e2e/node-files.js';
-import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.js';
-import { profileProblems } from '../../support/e2e/profile-on-disk.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import type { FaultProxy, ProxyMode } from '../../support/fault-proxy.js';
-import { startProxy } from './proxy.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { startAnotherSwarm } from '../../support/e2e/another-swarm.ts';
+import { untilCommitted, untilConfirmed } from '../../support/e2e/confirmed.ts';
+import { agentFlags } from '../../support/e2e/init-stack.ts';
+import { LogLines } from '../../support/e2e/log-lines.ts';
+import { filesOfNodes } from '../../support/e2e/node-files.ts';
+import { nodesOnDisk, stateProblems } from '../../support/e2e/nodes-on-disk.ts';
+import { profileProblems } from '../../support/e2e/profile-on-disk.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import type { FaultProxy, ProxyMode } from '../../support/fault-proxy.ts';
+import { startProxy } from './proxy.ts';
 
 /** This many nodes start before the outage, and as many again during it. */
 const nodes = 25;

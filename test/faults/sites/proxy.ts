@@ -1,7 +1,7 @@
 // A fault proxy for one test.
 
 import { onTestFinished } from 'vitest';
-import { FaultProxy, type FaultProxyOptions } from '../../support/fault-proxy.js';
+import { FaultProxy, type FaultProxyOptions } from '../../support/fault-proxy.ts';
 
 /** Starts a proxy and closes it after the test. */
 export async function startProxy(options: FaultProxyOptions): Promise<FaultProxy> {

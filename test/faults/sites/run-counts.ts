@@ -1,6 +1,6 @@
 // Counts run outcomes in provisioner logs.
 
-import { linesOf } from '../../support/e2e/json-log.js';
+import { linesOf } from '../../support/e2e/json-log.ts';
 
 export interface RunCounts {
   /** Keyed by outcome, plus the reason for FAILED and the message for SUPERSEDED. */

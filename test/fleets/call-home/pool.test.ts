@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { until } from '../../../cli/demo/launch/until.js';
-import { identityOf } from '../../../services/mock-node/swarm/names.js';
-import { webProfile } from '../../support/e2e/init-stack.js';
-import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.js';
-import { prepareStack } from '../../support/e2e/workspace.js';
-import { size } from '../sizes.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { identityOf } from '../../../services/mock-node/swarm/names.ts';
+import { webProfile } from '../../support/e2e/init-stack.ts';
+import { nodesOnDisk } from '../../support/e2e/nodes-on-disk.ts';
+import { prepareStack } from '../../support/e2e/workspace.ts';
+import { size } from '../sizes.ts';
 
 test('confirms every node behind one address although deferred nodes outnumber the places in the pool', async () => {
   const nodes = size('FLEET_NODES', 2_000);

@@ -1,12 +1,12 @@
 // Applies planned disruptions to a stack in sequence, and records when each happened.
 
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import type { ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import { ServiceEndedError } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Operator } from './operator.js';
-import type { Disruption } from './plan.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import type { ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import { ServiceEndedError } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Operator } from './operator.ts';
+import type { Disruption } from './plan.ts';
 
 /** Times are Unix milliseconds. `to` is when the service was ready again or resumed. */
 export type AppliedDisruption = Omit<Disruption, 'atMs' | 'forMs'> & {

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { type PersonaName, personaOf } from '../../../services/mock-node/personas/persona.js';
-import { newRunId, type RunId } from '../../../shared/model/identity.js';
-import type { NodeOnDisk } from '../../support/node-state/read-node-state.js';
-import { pendingExpectations, violationsOf } from './expectations.js';
-import { type FinishedRun, History, startOf } from './history.js';
-import type { Machine } from './machine.js';
-import { memoryProblems } from './memory.js';
-import { reconfigurationsOf } from './reconfigurations.js';
-import { columnOf } from './result-table.js';
+import { type PersonaName, personaOf } from '../../../services/mock-node/personas/persona.ts';
+import { newRunId, type RunId } from '../../../shared/model/identity.ts';
+import type { NodeOnDisk } from '../../support/node-state/read-node-state.ts';
+import { pendingExpectations, violationsOf } from './expectations.ts';
+import { type FinishedRun, History, startOf } from './history.ts';
+import type { Machine } from './machine.ts';
+import { memoryProblems } from './memory.ts';
+import { reconfigurationsOf } from './reconfigurations.ts';
+import { columnOf } from './result-table.ts';
 
 const runId = newRunId();
 /** The ID of a run that started a minute earlier. */

@@ -1,8 +1,8 @@
 // The expected final state of each persona. A pending expectation may still be met, but a violation is permanent.
 
-import type { MisbehaviourKind } from '../../../services/mock-node/personas/misbehaviour.js';
-import type { History, NodeHistory } from './history.js';
-import { isClone, type Machine, mustBeConfirmed } from './machine.js';
+import type { MisbehaviourKind } from '../../../services/mock-node/personas/misbehaviour.ts';
+import type { History, NodeHistory } from './history.ts';
+import { isClone, type Machine, mustBeConfirmed } from './machine.ts';
 
 /** The failure reason for each misbehaviour, with tokens and keys but no CSR. See docs/reference/mock-node.md. */
 const expectedReasons: Readonly<Record<MisbehaviourKind, string>> = {

@@ -3,10 +3,10 @@
 // late.
 
 import { appendFileSync, writeFileSync } from 'node:fs';
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { DisruptionRunner } from './disruption-runner.js';
-import { footprintOf } from './footprint.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { DisruptionRunner } from './disruption-runner.ts';
+import { footprintOf } from './footprint.ts';
 
 export const services = ['discovery', 'provisioner', 'mock-node'] as const satisfies ServiceName[];
 

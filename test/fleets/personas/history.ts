@@ -1,9 +1,9 @@
 // Builds each node's history from the logs of the provisioner, discovery and the swarm, and from the refusals.
 
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { connect } from '../../../client/index.js';
-import { operatorEnvironment } from '../../support/e2e/fleet-command.js';
-import { type LogLine, linesOf } from '../../support/e2e/json-log.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { connect } from '../../../client/index.ts';
+import { operatorEnvironment } from '../../support/e2e/fleet-command.ts';
+import { type LogLine, linesOf } from '../../support/e2e/json-log.ts';
 
 /** Times are Unix milliseconds. */
 export interface FinishedRun {

@@ -2,12 +2,12 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { DisruptionRunner } from './disruption-runner.js';
-import { type Footprint, footprintOf } from './footprint.js';
-import { services } from './footprint-monitor.js';
-import type { Machine } from './machine.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { DisruptionRunner } from './disruption-runner.ts';
+import { type Footprint, footprintOf } from './footprint.ts';
+import { services } from './footprint-monitor.ts';
+import type { Machine } from './machine.ts';
 
 /**
  * The limit for an idle service, independent of fleet size. It covers the Node.js runtime, listeners,

@@ -1,11 +1,11 @@
 // Lists the machines of a swarm with their personas and disk state.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { personasOf } from '../../../services/mock-node/personas/assignment.js';
-import type { Persona } from '../../../services/mock-node/personas/persona.js';
-import { parseWeights } from '../../../services/mock-node/personas/weights.js';
-import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { personasOf } from '../../../services/mock-node/personas/assignment.ts';
+import type { Persona } from '../../../services/mock-node/personas/persona.ts';
+import { parseWeights } from '../../../services/mock-node/personas/weights.ts';
+import { type NodeOnDisk, readNodeState } from '../../support/node-state/read-node-state.ts';
 
 export const weights = 'healthy=70,slow=10,dead=8,flapping=5,looping=3,cloned=2,lying=2';
 

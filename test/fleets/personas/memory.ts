@@ -1,7 +1,7 @@
 // The memory limits for each service at the end of the personas test.
 
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import type { Memory } from './footprint-monitor.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import type { Memory } from './footprint-monitor.ts';
 
 interface Limit {
   /** MiB for an idle process, with headroom. */

@@ -1,15 +1,15 @@
 // Pauses and resumes a stack's provisioner with an operator certificate.
 
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { TlsFiles } from '../../../shared/tls/tls-files.js';
-import { RotatingTrust } from '../../support/e2e/rotating-trust.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { ProvisionerServiceClient } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { TlsFiles } from '../../../shared/tls/tls-files.ts';
+import { RotatingTrust } from '../../support/e2e/rotating-trust.ts';
 
 /** Generous, to allow for a busy machine. */
 const timeoutMs = 30_000;

@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
-import { parseFaults } from '../../../services/mock-node/faults/parse.js';
-import { planOf } from './plan.js';
-import { randomFaults } from './random-faults.js';
-import { seededRandom } from './seeded-random.js';
-import { sizesOf } from './sizes.js';
+import { parseFaults } from '../../../services/mock-node/faults/parse.ts';
+import { planOf } from './plan.ts';
+import { randomFaults } from './random-faults.ts';
+import { seededRandom } from './seeded-random.ts';
+import { sizesOf } from './sizes.ts';
 
 const minuteMs = 60_000;
 

@@ -1,8 +1,8 @@
 // Plans the kills, stalls and pauses of the personas test from a duration and a random source.
 
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import type { Random } from '../../../shared/async/random.js';
-import { between } from './seeded-random.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { between } from './seeded-random.ts';
 
 export type Disruption = {
   /** The offset from the start of the test. */

@@ -1,9 +1,9 @@
 // Injects a changing set of random faults into a small share of the calls to nodes.
 
 import { renameSync, writeFileSync } from 'node:fs';
-import { type Clock, sleep } from '../../../shared/async/clock.js';
-import type { Random } from '../../../shared/async/random.js';
-import { between, oneOf } from './seeded-random.js';
+import { type Clock, sleep } from '../../../shared/async/clock.ts';
+import type { Random } from '../../../shared/async/random.ts';
+import { between, oneOf } from './seeded-random.ts';
 
 const rpcs = [
   'identify',

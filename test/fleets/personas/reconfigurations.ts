@@ -1,10 +1,10 @@
 // Explains why a node was configured more than once. Every run that committed before the final one must have
 // been interrupted by a cause that the logs show.
 
-import type { AppliedDisruption } from './disruption-runner.js';
-import type { FinishedRun, NodeHistory } from './history.js';
-import { startOf } from './history.js';
-import type { Machine } from './machine.js';
+import type { AppliedDisruption } from './disruption-runner.ts';
+import type { FinishedRun, NodeHistory } from './history.ts';
+import { startOf } from './history.ts';
+import type { Machine } from './machine.ts';
 
 /**
  * - KILLED: the provisioner was killed during the run.

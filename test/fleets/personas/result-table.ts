@@ -7,9 +7,9 @@
 //                      UNREACHABLE counts only if there is no other, because a swarm kill causes it for all.
 //   NOTHING            None of these apply.
 
-import { type PersonaName, personaNames } from '../../../services/mock-node/personas/persona.js';
-import type { History } from './history.js';
-import type { Machine } from './machine.js';
+import { type PersonaName, personaNames } from '../../../services/mock-node/personas/persona.ts';
+import type { History } from './history.ts';
+import type { Machine } from './machine.ts';
 
 export function columnOf(machine: Machine, history: History): string {
   const logged = history.of(machine.identity);

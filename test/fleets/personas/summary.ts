@@ -1,10 +1,10 @@
 // Formats the summary that the personas test prints.
 
-import type { AppliedDisruption } from './disruption-runner.js';
-import type { Memory } from './footprint-monitor.js';
-import type { History } from './history.js';
-import { type Reconfigurations, reconfigurationCauses } from './reconfigurations.js';
-import { format, type Table } from './result-table.js';
+import type { AppliedDisruption } from './disruption-runner.ts';
+import type { Memory } from './footprint-monitor.ts';
+import type { History } from './history.ts';
+import { type Reconfigurations, reconfigurationCauses } from './reconfigurations.ts';
+import { format, type Table } from './result-table.ts';
 
 export interface Findings {
   readonly table: Table;

@@ -8,9 +8,9 @@ import { credentials, type ServiceError } from '@grpc/grpc-js';
 import {
   ProvisioningEventServiceClient,
   type WatchEventsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { dropPartialLine, type Line, positionOf, readJournal } from './journal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { dropPartialLine, type Line, positionOf, readJournal } from './journal.ts';
 
 const [address = '', file = '', certificates = ''] = process.argv.slice(2);
 

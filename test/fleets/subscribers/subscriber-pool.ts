@@ -11,10 +11,10 @@ import { type ChannelCredentials, Client, credentials } from '@grpc/grpc-js';
 import {
   ProvisioningEventServiceService,
   WatchEventsRequest,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { operatorFiles } from '../../bench/sides/provision/connections.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import { operatorFiles } from '../../bench/sides/provision/connections.ts';
 
 export interface LagReport {
   /** The number of events that each reader received. */

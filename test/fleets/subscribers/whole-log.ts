@@ -5,8 +5,8 @@ import type {
   Gap,
   ListEventsResponse,
   ProvisioningEventServiceClient,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
 
 export interface WholeLog {
   readonly logId: string;

@@ -3,14 +3,14 @@
 import { randomUUID } from 'node:crypto';
 import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 import {
   NodeRegistryServiceClient,
   NodeReport,
   ReportType,
-} from '../../../shared/gen/slipway/discovery/v1/registry.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { parseHostPort } from '../../../shared/net/addresses.js';
+} from '../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { parseHostPort } from '../../../shared/net/addresses.ts';
 
 export interface Announced {
   readonly identity: string;

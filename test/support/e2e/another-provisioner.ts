@@ -4,11 +4,11 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { isReady } from '../../../cli/demo/launch/scrape.js';
-import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { isReady } from '../../../cli/demo/launch/scrape.ts';
+import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
 
 /** Resolves when the provisioner is ready. It is killed after the test. */
 export async function startAnotherProvisioner(

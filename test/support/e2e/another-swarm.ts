@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { launch } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { launch } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
 export interface AnotherSwarm {
   /** The swarm's name, used in the first label of its nodes' identities. */

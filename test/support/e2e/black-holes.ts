@@ -3,8 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { connect, createServer, type Socket } from 'node:net';
 import { onTestFinished } from 'vitest';
-import { until } from '../../../cli/demo/launch/until.js';
-import { listenAnywhere } from './listen.js';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { listenAnywhere } from './listen.ts';
 
 /** Returns a port that accepts connections and never sends data. */
 export async function silentPort(): Promise<number> {

@@ -4,18 +4,18 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ChannelCredentials, type Client, credentials } from '@grpc/grpc-js';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { isReady, type Samples, scrape } from '../../../cli/demo/launch/scrape.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { isReady, type Samples, scrape } from '../../../cli/demo/launch/scrape.ts';
 import {
   type Exit,
   launch,
   ServiceEndedError,
   type ServiceProcess,
-} from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { shareOf } from '../../../services/provisioner/cluster/placement.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
+} from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { shareOf } from '../../../services/provisioner/cluster/placement.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
 
 const timeoutMs = 120_000;
 

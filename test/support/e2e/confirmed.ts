@@ -1,7 +1,7 @@
 // Waits for provisioning progress by polling the metrics of the provisioner and the swarm.
 
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
 
 /** Resolves when the provisioner has confirmed at least `nodes` nodes. */
 export async function untilConfirmed(stack: Stack, nodes: number, timeoutMs: number): Promise<void> {

@@ -1,9 +1,9 @@
 // Checks that each node's key and server token match, without using the services' code.
 
 import { readFileSync } from 'node:fs';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { isSignedBy, openCompactToken, publicKeyOf } from './compact-tokens.js';
-import { filesOfNodes } from './node-files.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { isSignedBy, openCompactToken, publicKeyOf } from './compact-tokens.ts';
+import { filesOfNodes } from './node-files.ts';
 
 export interface NodeCredentials {
   readonly identity: string;

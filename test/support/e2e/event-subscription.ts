@@ -1,9 +1,9 @@
 // Subscribes to a stack's events from the oldest, and checks that no sequence number is missing or repeated.
 
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { GapReason, WatchEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { eventsOf } from './events-client.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { GapReason, WatchEventsResponse } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { eventsOf } from './events-client.ts';
 
 /** An inclusive range of sequence numbers that was reported as a gap. */
 export interface ReceivedGap {

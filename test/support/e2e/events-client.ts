@@ -1,9 +1,9 @@
 // Connects to a stack's event service.
 
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { ProvisioningEventServiceClient } from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { clientAs } from './cluster.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { ProvisioningEventServiceClient } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { clientAs } from './cluster.ts';
 
 /** Returns a viewer's client that is closed after the test. */
 export function eventsOf(stack: Stack): ProvisioningEventServiceClient {

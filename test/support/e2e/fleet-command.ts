@@ -1,9 +1,9 @@
 // Runs `slipway fleet` and other commands against a stack's provisioner.
 
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.ts';
 
 export interface RecordJson {
   readonly identity: string;

@@ -4,13 +4,13 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
-import { Stack } from '../../../cli/demo/launch/stack.js';
-import { createAuthorities } from '../../../cli/site/certs/authorities.js';
-import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/site/create/templates.js';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { siteNetwork } from '../../../cli/site/network.js';
-import { formatStatements } from '../../../shared/trust/ca-statement.js';
+import type { StackOptions } from '../../../cli/demo/launch/configuration.ts';
+import { Stack } from '../../../cli/demo/launch/stack.ts';
+import { createAuthorities } from '../../../cli/site/certs/authorities.ts';
+import { discoveryYaml, helperScript, provisionerYaml } from '../../../cli/site/create/templates.ts';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { siteNetwork } from '../../../cli/site/network.ts';
+import { formatStatements } from '../../../shared/trust/ca-statement.ts';
 
 const routeFlags = {
   'call-home': ['--call-home-keep-open'],

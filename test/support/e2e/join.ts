@@ -4,10 +4,10 @@ import { randomUUID } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
 import { parse, stringify } from 'yaml';
-import { JwtEndpoint, type Mint } from '../issuers/jwt-endpoint.js';
-import { Machine } from './node-keys/machine.js';
-import { eventually } from './node-keys/program.js';
-import type { KeySite, Settings } from './node-keys/site.js';
+import { JwtEndpoint, type Mint } from '../issuers/jwt-endpoint.ts';
+import { Machine } from './node-keys/machine.ts';
+import { eventually } from './node-keys/program.ts';
+import type { KeySite, Settings } from './node-keys/site.ts';
 
 /** Returns the arguments of `slipway user-data` for a rule. */
 export function userDataFor(site: KeySite, rule: string): string[] {

@@ -2,8 +2,8 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import type { ServiceName } from '../../../cli/demo/launch/programs.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
 export type LogLine = Readonly<Record<string, unknown>> & { readonly level: string; readonly msg: string };
 

@@ -1,7 +1,7 @@
 // Searches a process's log file for text, and waits for text to appear.
 
 import { readFileSync } from 'node:fs';
-import { until } from '../../../cli/demo/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.ts';
 
 const timeoutMs = 60_000;
 

@@ -1,7 +1,7 @@
 // Searches the logs of a stack for leaked secrets.
 
 import { readFileSync } from 'node:fs';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
 const services = ['discovery', 'provisioner', 'mock-node'] as const;
 

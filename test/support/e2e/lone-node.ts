@@ -2,8 +2,8 @@
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
 export interface LoneNode {
   readonly identity: string;

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
 /** One node's directory. */
 export class NodeFiles {

@@ -2,21 +2,21 @@
 
 import type { ClientReadableStream } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { until } from '../../../cli/demo/launch/until.js';
-import { systemClock } from '../../../shared/async/clock.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { until } from '../../../cli/demo/launch/until.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
 import {
   type ListNodesResponse,
   NodeDiscoveryServiceClient,
   type NodeEvent,
   NodeEventType,
   type WatchNodesResponse,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../../shared/grpc/client/channel.js';
-import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { TlsFiles, type TlsPaths } from '../../../shared/tls/tls-files.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../../shared/grpc/client/channel.ts';
+import { serviceCredentials } from '../../../shared/grpc/client/service-credentials.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { TlsFiles, type TlsPaths } from '../../../shared/tls/tls-files.ts';
 
 /** Returns a discovery client that uses the given TLS files. It is closed after the test. */
 export async function connectDiscovery(

@@ -2,8 +2,8 @@
 
 import { readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.ts';
 
 /** @returns the state of every node that has a folder, by identity */
 export async function nodesOnDisk(stack: Pick<Stack, 'nodesDirectory'>): Promise<Map<string, NodeOnDisk>> {

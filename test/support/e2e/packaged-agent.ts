@@ -7,8 +7,8 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { bundleAgent } from '../../../packaging/agent/bundle.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { bundleAgent } from '../../../packaging/agent/bundle.ts';
 
 /** Returns a prologue that runs only in the daemon, and not in its trial. */
 export function afterTrial(code: string): string {

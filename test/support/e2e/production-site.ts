@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import { generateIdentity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
-import { siteToBackUp } from '../backup-suite.js';
-import { slipway } from '../fakes/fake-terminal.js';
-import { startService, type TestProcess } from './site-processes.js';
+import { siteToBackUp } from '../backup-suite.ts';
+import { slipway } from '../fakes/fake-terminal.ts';
+import { startService, type TestProcess } from './site-processes.ts';
 
 export const patiently = { timeout: 180_000, interval: 300 };
 export const nodeName = 'web.example.net';

@@ -3,9 +3,9 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { sitePaths } from '../../../cli/site/file-table.js';
-import { filesOfNodes, type NodeFiles } from './node-files.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { sitePaths } from '../../../cli/site/file-table.ts';
+import { filesOfNodes, type NodeFiles } from './node-files.ts';
 
 /**
  * Returns one message for each failed check. Every run creates a new key, so a certificate that does not match its key

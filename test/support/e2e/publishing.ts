@@ -3,9 +3,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect } from 'vitest';
-import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.js';
-import { temporaryDirectory } from '../temporary-directory.js';
-import type { KeySite } from './node-keys/site.js';
+import { type SlipwayOptions, type SlipwayResult, slipway } from '../fakes/fake-terminal.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import type { KeySite } from './node-keys/site.ts';
 
 export class Admin {
   readonly checkout = temporaryDirectory();

@@ -12,7 +12,7 @@ import {
 } from '@grpc/grpc-js';
 import { loadSync, type MessageTypeDefinition } from '@grpc/proto-loader';
 import { onTestFinished } from 'vitest';
-import { projectRoot } from '../../../cli/files/project-root.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
 
 export type Message = Readonly<Record<string, unknown>>;
 

@@ -5,9 +5,9 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { credentials } from '@grpc/grpc-js';
 import { expect } from 'vitest';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import { makeCertificate, type TestCertificate } from '../certificates.js';
-import { decode, encode, type Message, RawChannel } from './raw-grpc.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import { makeCertificate, type TestCertificate } from '../certificates.ts';
+import { decode, encode, type Message, RawChannel } from './raw-grpc.ts';
 
 export const reportTypes = ['STARTUP', 'ALIVE', 'PROVISIONED', 'UPGRADED', 'SHUTDOWN'] as const;
 

@@ -2,7 +2,7 @@
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Ed25519Pair, newEd25519Pair, newSigningToken } from './compact-tokens.js';
+import { type Ed25519Pair, newEd25519Pair, newSigningToken } from './compact-tokens.ts';
 
 const validSeconds = 90 * 86_400;
 

@@ -3,16 +3,16 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stack } from '../../../cli/demo/launch/stack.js';
-import type { Trust } from '../../../cli/demo/launch/trust.js';
-import { writeAtomically } from '../../../cli/files/write.js';
-import { makeDevelopmentCertificates } from '../../../cli/site/certs/development.js';
-import type { TlsPaths } from '../../../shared/tls/tls-files.js';
-import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { certificateSha256 } from '../../../shared/trust/report-envelope.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { parseSigningKey } from '../../../shared/trust/signing-key.js';
-import { ed25519PublicKey } from './compact-tokens.js';
+import type { Stack } from '../../../cli/demo/launch/stack.ts';
+import type { Trust } from '../../../cli/demo/launch/trust.ts';
+import { writeAtomically } from '../../../cli/files/write.ts';
+import { makeDevelopmentCertificates } from '../../../cli/site/certs/development.ts';
+import type { TlsPaths } from '../../../shared/tls/tls-files.ts';
+import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.ts';
+import { certificateSha256 } from '../../../shared/trust/report-envelope.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { parseSigningKey } from '../../../shared/trust/signing-key.ts';
+import { ed25519PublicKey } from './compact-tokens.ts';
 
 /** Replaces a file atomically. */
 export function replaceFile(path: string, text: string): Promise<void> {

@@ -4,7 +4,7 @@ import { type SpawnOptions, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { builtFile } from '../../../cli/demo/launch/programs.js';
+import { builtFile } from '../../../cli/demo/launch/programs.ts';
 
 export interface TestProcess {
   /** Standard output and standard error so far. */

@@ -4,11 +4,11 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import type { StackOptions } from '../../../cli/demo/launch/configuration.js';
-import { Stack } from '../../../cli/demo/launch/stack.js';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { quoteWord } from '../../../shared/process/shell-words.js';
-import { generousTimeouts, type InitStackOptions, prepareInitStack } from './init-stack.js';
+import type { StackOptions } from '../../../cli/demo/launch/configuration.ts';
+import { Stack } from '../../../cli/demo/launch/stack.ts';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { quoteWord } from '../../../shared/process/shell-words.ts';
+import { generousTimeouts, type InitStackOptions, prepareInitStack } from './init-stack.ts';
 
 /** @returns the command line of a helper in test/e2e/helpers */
 export function testHelper(name: string): string {

@@ -1,7 +1,7 @@
 // A fake clock for thousands of nodes. Fires timers in 20 ms batches and yields to the event loop after each batch.
 
 import { setImmediate as turn } from 'node:timers/promises';
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
 
 const stepMs = 20;
 

@@ -2,7 +2,7 @@
 // become durable in order, as on a journaling file system, but only a sync guarantees durability.
 
 import { dirname } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
 
 interface File {
   readonly content: Buffer;

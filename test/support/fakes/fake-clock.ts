@@ -1,6 +1,6 @@
 // A fake clock that only advances when a test calls `advance`.
 
-import type { Clock, Timer } from '../../../shared/async/clock.js';
+import type { Clock, Timer } from '../../../shared/async/clock.ts';
 
 interface Pending {
   readonly at: number;

@@ -10,8 +10,8 @@ import {
   NodeSource,
   type WatchNodesRequest,
   WatchNodesResponse,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { toDuration } from '../../../shared/grpc/time.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
 
 type WatchStream = ServerWritableStream<WatchNodesRequest, Buffer>;
 

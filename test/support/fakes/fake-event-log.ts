@@ -6,8 +6,8 @@ import type {
   GapCause,
   LogItem,
   ReadRange,
-} from '../../../services/provisioner/model/log-reader.js';
-import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.js';
+} from '../../../services/provisioner/model/log-reader.ts';
+import { Event, EventType } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
 
 export class FakeEventLog implements EventLogReader {
   logId = '0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01';

@@ -5,7 +5,7 @@ import type {
   Helper,
   HelperInput,
   HelperReply,
-} from '../../../services/provisioner/model/helper.js';
+} from '../../../services/provisioner/model/helper.ts';
 
 export class FakeHelper implements Helper {
   readonly inputs: HelperInput[] = [];

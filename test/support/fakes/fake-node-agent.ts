@@ -1,9 +1,9 @@
 // An in-memory node agent for tests of the provisioning steps. It records calls and supports fault injection.
 
 import { randomBytes } from 'node:crypto';
-import { configurationDigestOf } from '../../../services/provisioner/cycle/node-client/convert.js';
-import type { Inventory } from '../../../services/provisioner/model/inventory.js';
-import type { Configuration } from '../../../services/provisioner/model/node-agent.js';
+import { configurationDigestOf } from '../../../services/provisioner/cycle/node-client/convert.ts';
+import type { Inventory } from '../../../services/provisioner/model/inventory.ts';
+import type { Configuration } from '../../../services/provisioner/model/node-agent.ts';
 import {
   type CallCode,
   type Caller,
@@ -18,16 +18,16 @@ import {
   type Release,
   type RunStage,
   type RunStatus,
-} from '../../../services/provisioner/model/node-agent.js';
-import type { Clock } from '../../../shared/async/clock.js';
+} from '../../../services/provisioner/model/node-agent.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
 import {
   type BootId,
   type Identity,
   newBootId,
   parseIdentity,
   type RunId,
-} from '../../../shared/model/identity.js';
-import { NodeKeys } from '../node-keys.js';
+} from '../../../shared/model/identity.ts';
+import { NodeKeys } from '../node-keys.ts';
 
 export type FakeRpc =
   | 'identify'

@@ -10,15 +10,15 @@ import {
   NodeAgentServiceService,
   type RestartRequest,
   RunStage,
-} from '../../../shared/gen/slipway/node/v1/node.js';
-import { RpcError, toStatus } from '../../../shared/grpc/errors.js';
-import { readNodeMetadata } from '../../../shared/grpc/node-metadata.js';
-import { toDuration } from '../../../shared/grpc/time.js';
-import { configurationDigest } from '../../../shared/trust/digest.js';
-import { verifyProof } from '../../../shared/trust/proof.js';
-import type { TestCertificate } from '../certificates.js';
-import { boot } from '../node-events.js';
-import { NodeKeys } from '../node-keys.js';
+} from '../../../shared/gen/slipway/node/v1/node.ts';
+import { RpcError, toStatus } from '../../../shared/grpc/errors.ts';
+import { readNodeMetadata } from '../../../shared/grpc/node-metadata.ts';
+import { toDuration } from '../../../shared/grpc/time.ts';
+import { configurationDigest } from '../../../shared/trust/digest.ts';
+import { verifyProof } from '../../../shared/trust/proof.ts';
+import type { TestCertificate } from '../certificates.ts';
+import { boot } from '../node-events.ts';
+import { NodeKeys } from '../node-keys.ts';
 
 /** A reply override: raw bytes, fields to merge into the normal reply, or a function that returns either. */
 export type Answer = object | Buffer | ((request: never, runId: string) => object | Buffer);

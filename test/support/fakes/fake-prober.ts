@@ -1,7 +1,7 @@
 // A fake prober. The test decides which agent, if any, responds at each address.
 
-import type { ProbeResult, Prober } from '../../../services/discovery/model/prober.js';
-import type { BootId, Identity } from '../../../shared/model/identity.js';
+import type { ProbeResult, Prober } from '../../../services/discovery/model/prober.ts';
+import type { BootId, Identity } from '../../../shared/model/identity.ts';
 
 export interface FakeAgent {
   readonly identity: Identity;

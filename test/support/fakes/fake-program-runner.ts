@@ -1,12 +1,12 @@
 // A ProgramRunner that starts no processes. The test decides how each program ends.
 
-import { Bytes } from '../../../services/provisioner/content/helper/spawner/bytes.js';
-import type { ProgramRunner } from '../../../services/provisioner/content/helper/spawner/client.js';
+import { Bytes } from '../../../services/provisioner/content/helper/spawner/bytes.ts';
+import type { ProgramRunner } from '../../../services/provisioner/content/helper/spawner/client.ts';
 import {
   type ProgramResult,
   SpawnerLostError,
-} from '../../../services/provisioner/content/helper/spawner/connection.js';
-import type { ProgramEnd } from '../../../services/provisioner/content/helper/spawner/protocol.js';
+} from '../../../services/provisioner/content/helper/spawner/connection.ts';
+import type { ProgramEnd } from '../../../services/provisioner/content/helper/spawner/protocol.ts';
 
 export interface FakeProgram {
   readonly input: string;

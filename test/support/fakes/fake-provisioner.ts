@@ -5,30 +5,30 @@ import { onTestFinished } from 'vitest';
 import {
   type NodeDiscoveryServiceServer,
   NodeDiscoveryServiceService,
-} from '../../../shared/gen/slipway/discovery/v1/discovery.js';
+} from '../../../shared/gen/slipway/discovery/v1/discovery.ts';
 import {
   type ProvisioningEventServiceServer,
   ProvisioningEventServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
 import {
   type FleetServiceServer,
   FleetServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/fleet.js';
+} from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
   type PlanServiceServer,
   PlanServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/plan.js';
+} from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
 import {
   type ProvisionerServiceServer,
   ProvisionerServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type RolloutServiceServer,
   RolloutServiceService,
-} from '../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { unary, unimplemented } from '../../../shared/grpc/server/handler.js';
-import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
+} from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { unary, unimplemented } from '../../../shared/grpc/server/handler.ts';
+import { type RunningServer, type ServedService, startServer } from '../../../shared/grpc/server/server.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
 
 export interface FakeServices {
   readonly provisioner?: Partial<ProvisionerServiceServer>;

@@ -1,15 +1,15 @@
 // Node records that the real reducer keeps in memory, without a store or timers.
 
-import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
-import { applyEvent, isRecorded } from '../../../services/provisioner/state/records/apply-event.js';
+import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.ts';
+import { applyEvent, isRecorded } from '../../../services/provisioner/state/records/apply-event.ts';
 import {
   type Change,
   newRecord,
   withChange,
-} from '../../../services/provisioner/state/records/record-change.js';
-import type { Clock } from '../../../shared/async/clock.js';
-import type { Identity } from '../../../shared/model/identity.js';
+} from '../../../services/provisioner/state/records/record-change.ts';
+import type { Clock } from '../../../shared/async/clock.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
 
 export class FakeRecords implements EventSink {
   readonly all = new Map<Identity, NodeRecord>();

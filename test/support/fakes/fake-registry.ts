@@ -1,6 +1,6 @@
 // A fake of discovery's node registry that records reports and returns a scripted reply.
 
-import type { Registry, Report } from '../../../shared/agent/reports/report.js';
+import type { Registry, Report } from '../../../shared/agent/reports/report.ts';
 
 type Answer = (report: Report, signal: AbortSignal) => number | Promise<number>;
 

@@ -1,16 +1,16 @@
 // Fake provisioning runs. The test decides when each run ends and with which outcome.
 
-import type { RunProgress } from '../../../services/provisioner/cycle/run/progress.js';
+import type { RunProgress } from '../../../services/provisioner/cycle/run/progress.ts';
 import type {
   Fetched,
   RunInProgress,
   RunResult,
   RunTask,
   StartRun,
-} from '../../../services/provisioner/cycle/run/run.js';
-import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
-import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.js';
-import { type BootId, newRunId, type RunId } from '../../../shared/model/identity.js';
+} from '../../../services/provisioner/cycle/run/run.ts';
+import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.ts';
+import type { Interruption, Outcome } from '../../../services/provisioner/model/outcome.ts';
+import { type BootId, newRunId, type RunId } from '../../../shared/model/identity.ts';
 
 export class FakeRun implements RunInProgress {
   readonly runId: RunId = newRunId();

@@ -5,8 +5,8 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { onTestFinished } from 'vitest';
-import { runSlipway } from '../../../cli/slipway.js';
-import type { ServiceName } from '../../../cli/terminal.js';
+import { runSlipway } from '../../../cli/slipway.ts';
+import type { ServiceName } from '../../../cli/terminal.ts';
 
 export interface SlipwayResult {
   readonly code: number;

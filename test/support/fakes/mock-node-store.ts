@@ -1,12 +1,12 @@
 // A node store that starts with the mock node's platform, for tests of the on-disk format.
 
-import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.ts';
 import {
   NodeStore,
   type NodeStoreOptions,
   type StartResult,
-} from '../../../shared/agent/state/node-store.js';
-import { FakeClock } from './fake-clock.js';
+} from '../../../shared/agent/state/node-store.ts';
+import { FakeClock } from './fake-clock.ts';
 
 export class MockNodeStore extends NodeStore {
   readonly #platform: MockPlatform;

@@ -1,6 +1,6 @@
 // An event sink that records published events.
 
-import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.js';
+import type { EventSink, ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
 
 export class RecordingSink implements EventSink {
   readonly events: ProvisioningEvent[] = [];

@@ -1,28 +1,28 @@
 // A test fixture that boots an agent on a fake disk and a fake clock, and builds calls to it.
 
 import { randomBytes } from 'node:crypto';
-import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
-import { Agent } from '../../../shared/agent/core/agent.js';
-import type { AgentOptions } from '../../../shared/agent/core/agent-options.js';
-import type { Call, PendingStop } from '../../../shared/agent/core/call.js';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { newCsr } from '../../../shared/agent/core/own-keys.js';
-import { RefusedError } from '../../../shared/agent/core/refusal.js';
-import { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.ts';
+import { Agent } from '../../../shared/agent/core/agent.ts';
+import type { AgentOptions } from '../../../shared/agent/core/agent-options.ts';
+import type { Call, PendingStop } from '../../../shared/agent/core/call.ts';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { newCsr } from '../../../shared/agent/core/own-keys.ts';
+import { RefusedError } from '../../../shared/agent/core/refusal.ts';
+import { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
 import {
   type Identity,
   newBootId,
   newRunId,
   parseIdentity,
   type RunId,
-} from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { agentConfiguration } from '../agent-configurations.js';
-import { CrashingFiles } from '../fakes/crashing-files.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.js';
+} from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { agentConfiguration } from '../agent-configurations.ts';
+import { CrashingFiles } from '../fakes/crashing-files.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { type NodeOnDisk, readNodeState } from '../node-state/read-node-state.ts';
 
 export interface Run {
   readonly runId: RunId;

@@ -1,30 +1,30 @@
 // Runs the real assessor, planner and profiles on nodes whose records and deliveries are in memory.
 
 import { onTestFinished, vi } from 'vitest';
-import { loadBundle } from '../../../services/provisioner/content/profiles/bundle.js';
-import { ProfileHelper } from '../../../services/provisioner/content/profiles/profile-helper.js';
-import type { ProfileSet } from '../../../services/provisioner/content/profiles/profile-set.js';
-import type { Binding } from '../../../services/provisioner/model/binding.js';
-import type { NodeRecord } from '../../../services/provisioner/model/node-record.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { SiteWatch } from '../../../services/provisioner/monitoring/diagnosis/site-watch.js';
-import { HealthCache } from '../../../services/provisioner/monitoring/selection/health-cache.js';
-import { NodeSelector } from '../../../services/provisioner/monitoring/selection/selector.js';
-import { NodeRecords } from '../../../services/provisioner/state/records/node-records.js';
-import { Assessor } from '../../../services/provisioner/updates/installations/assessor.js';
-import { type BasisOptions, BasisSource } from '../../../services/provisioner/updates/plan/basis.js';
+import { loadBundle } from '../../../services/provisioner/content/profiles/bundle.ts';
+import { ProfileHelper } from '../../../services/provisioner/content/profiles/profile-helper.ts';
+import type { ProfileSet } from '../../../services/provisioner/content/profiles/profile-set.ts';
+import type { Binding } from '../../../services/provisioner/model/binding.ts';
+import type { NodeRecord } from '../../../services/provisioner/model/node-record.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { SiteWatch } from '../../../services/provisioner/monitoring/diagnosis/site-watch.ts';
+import { HealthCache } from '../../../services/provisioner/monitoring/selection/health-cache.ts';
+import { NodeSelector } from '../../../services/provisioner/monitoring/selection/selector.ts';
+import { NodeRecords } from '../../../services/provisioner/state/records/node-records.ts';
+import { Assessor } from '../../../services/provisioner/updates/installations/assessor.ts';
+import { type BasisOptions, BasisSource } from '../../../services/provisioner/updates/plan/basis.ts';
 import {
   Planner,
   type PlannerOptions,
   type PlanRequest,
-} from '../../../services/provisioner/updates/plan/planner.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { quietSite } from '../diagnosis.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { identity } from '../node-events.js';
-import { inputFor, memoryDeliveries } from '../plans.js';
+} from '../../../services/provisioner/updates/plan/planner.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { quietSite } from '../diagnosis.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { identity } from '../node-events.ts';
+import { inputFor, memoryDeliveries } from '../plans.ts';
 
 type Texts = Readonly<Record<string, string>>;
 

@@ -4,18 +4,18 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { LogItem } from '../../../services/provisioner/model/log-reader.js';
-import { EventLog, type EventLogOptions } from '../../../services/provisioner/state/events/log/event-log.js';
-import { checkLog } from '../../../services/provisioner/state/store/local/inspection/check-log.js';
-import { openStore } from '../../../services/provisioner/state/store/local/open.js';
+import type { LogItem } from '../../../services/provisioner/model/log-reader.ts';
+import { EventLog, type EventLogOptions } from '../../../services/provisioner/state/events/log/event-log.ts';
+import { checkLog } from '../../../services/provisioner/state/store/local/inspection/check-log.ts';
+import { openStore } from '../../../services/provisioner/state/store/local/open.ts';
 import {
   type Change,
   type LogStore,
   StoreError,
-} from '../../../services/provisioner/state/store/log-store.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { event } from '../provisioning-events.js';
+} from '../../../services/provisioner/state/store/log-store.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { event } from '../provisioning-events.ts';
 
 /** Wraps a store to inject failures and delays. */
 class FaultyStore implements LogStore {

@@ -4,28 +4,28 @@ import { randomBytes, randomUUID } from 'node:crypto';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import { newStore, readState } from '../../../services/agent/control/state-dir.js';
+import { newStore, readState } from '../../../services/agent/control/state-dir.ts';
 import {
   LinuxPlatform,
   type LinuxPlatformOptions,
   type PlatformSettings,
-} from '../../../services/agent/platform/linux-platform.js';
-import { type Boot, endBoot, startBoot } from '../../../shared/agent/boot.js';
-import type { Call } from '../../../shared/agent/core/call.js';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { newCsr } from '../../../shared/agent/core/own-keys.js';
-import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.js';
-import { diskFiles } from '../../../shared/agent/state/files.js';
-import { NodeKey } from '../../../shared/agent/state/node-key.js';
-import { systemClock } from '../../../shared/async/clock.js';
-import { type Identity, newRunId } from '../../../shared/model/identity.js';
-import type { NodeFile } from '../../../shared/model/node-files.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { agentConfiguration } from '../agent-configurations.js';
-import { quickCsr } from '../agent-updates.js';
-import { snapshot } from '../directory-snapshot.js';
-import { FakeRegistry } from '../fakes/fake-registry.js';
-import { temporaryDirectory } from '../temporary-directory.js';
+} from '../../../services/agent/platform/linux-platform.ts';
+import { type Boot, endBoot, startBoot } from '../../../shared/agent/boot.ts';
+import type { Call } from '../../../shared/agent/core/call.ts';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { newCsr } from '../../../shared/agent/core/own-keys.ts';
+import { newBootCertificate } from '../../../shared/agent/reports/boot-certificate.ts';
+import { diskFiles } from '../../../shared/agent/state/files.ts';
+import { NodeKey } from '../../../shared/agent/state/node-key.ts';
+import { systemClock } from '../../../shared/async/clock.ts';
+import { type Identity, newRunId } from '../../../shared/model/identity.ts';
+import type { NodeFile } from '../../../shared/model/node-files.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { agentConfiguration } from '../agent-configurations.ts';
+import { quickCsr } from '../agent-updates.ts';
+import { snapshot } from '../directory-snapshot.ts';
+import { FakeRegistry } from '../fakes/fake-registry.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 export class LinuxAgentHarness {
   readonly root = temporaryDirectory();

@@ -1,13 +1,13 @@
 // Cluster members that share an in-memory store and a fake clock. Their connections can fail or be delayed.
 
 import { randomUUID } from 'node:crypto';
-import { Membership, type MemberWork } from '../../../services/provisioner/cluster/membership.js';
-import { soleWork } from '../../../services/provisioner/cluster/partition-work.js';
-import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.js';
-import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.js';
-import { sleep } from '../../../shared/async/clock.js';
-import { loggerTo } from '../../../shared/telemetry/logger.js';
-import { FakeClock } from '../fakes/fake-clock.js';
+import { Membership, type MemberWork } from '../../../services/provisioner/cluster/membership.ts';
+import { soleWork } from '../../../services/provisioner/cluster/partition-work.ts';
+import { LocalOwnershipStore } from '../../../services/provisioner/state/store/local/ownership.ts';
+import type { OwnershipStore } from '../../../services/provisioner/state/store/ownership-store.ts';
+import { sleep } from '../../../shared/async/clock.ts';
+import { loggerTo } from '../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
 
 export const leaseMs = 3_000;
 

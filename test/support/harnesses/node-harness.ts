@@ -1,19 +1,19 @@
 // A test fixture that creates mock nodes with a fake disk, a fake clock and a fake registry.
 
 import { randomBytes, randomUUID } from 'node:crypto';
-import type { MockBootCredentials } from '../../../services/mock-node/boot/boot-credentials.js';
-import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.js';
-import { Node, type NodeOptions, type Phase } from '../../../services/mock-node/swarm/node.js';
-import type { Agent } from '../../../shared/agent/core/agent.js';
-import type { Call } from '../../../shared/agent/core/call.js';
-import { NodeStore } from '../../../shared/agent/state/node-store.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { type Identity, parseIdentity, type RunId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { agentConfiguration } from '../agent-configurations.js';
-import { CrashingFiles } from '../fakes/crashing-files.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { FakeRegistry } from '../fakes/fake-registry.js';
+import type { MockBootCredentials } from '../../../services/mock-node/boot/boot-credentials.ts';
+import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.ts';
+import { Node, type NodeOptions, type Phase } from '../../../services/mock-node/swarm/node.ts';
+import type { Agent } from '../../../shared/agent/core/agent.ts';
+import type { Call } from '../../../shared/agent/core/call.ts';
+import { NodeStore } from '../../../shared/agent/state/node-store.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { type Identity, parseIdentity, type RunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { agentConfiguration } from '../agent-configurations.ts';
+import { CrashingFiles } from '../fakes/crashing-files.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { FakeRegistry } from '../fakes/fake-registry.ts';
 
 export class NodeHarness {
   readonly identity = parseIdentity('web-1') as Identity;

@@ -1,23 +1,23 @@
 // A test fixture that builds the provisioner's node key components on a keyed store in memory and a fake clock.
 
 import { credentials } from '@grpc/grpc-js';
-import { SiteRefusals } from '../../../services/provisioner/cycle/sightings/site-refusals.js';
-import { NodeKeys, type NodeKeysOptions } from '../../../services/provisioner/identity/bindings/node-keys.js';
-import type { Applicant } from '../../../services/provisioner/model/binding.js';
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import { allPartitions } from '../../../services/provisioner/model/partition.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../shared/telemetry/metrics.js';
-import type { NewProvisioningToken } from '../../../shared/trust/mint-provisioning-token.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import type { RevocationFile } from '../../../shared/trust/token-revocations.js';
-import { TokenVerifier } from '../../../shared/trust/token-verifier.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { identity } from '../node-events.js';
-import { noRecordedEvents } from '../node-records.js';
-import { SiteKeys } from '../site-keys.js';
+import { SiteRefusals } from '../../../services/provisioner/cycle/sightings/site-refusals.ts';
+import { NodeKeys, type NodeKeysOptions } from '../../../services/provisioner/identity/bindings/node-keys.ts';
+import type { Applicant } from '../../../services/provisioner/model/binding.ts';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import { allPartitions } from '../../../services/provisioner/model/partition.ts';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Metrics } from '../../../shared/telemetry/metrics.ts';
+import type { NewProvisioningToken } from '../../../shared/trust/mint-provisioning-token.ts';
+import { keyFingerprint } from '../../../shared/trust/node-key.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import type { RevocationFile } from '../../../shared/trust/token-revocations.ts';
+import { TokenVerifier } from '../../../shared/trust/token-verifier.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { identity } from '../node-events.ts';
+import { noRecordedEvents } from '../node-records.ts';
+import { SiteKeys } from '../site-keys.ts';
 
 const site = new SiteKeys();
 

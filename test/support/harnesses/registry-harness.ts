@@ -1,20 +1,20 @@
 // A test fixture that builds a node registry with a fake clock and a fake prober, and records its events.
 
-import type { Announcement, Outcome } from '../../../services/discovery/model/announcement.js';
-import type { NodeEvent } from '../../../services/discovery/model/node-event.js';
-import type { ConflictResolverOptions } from '../../../services/discovery/registry/conflict-resolver.js';
-import { Registry } from '../../../services/discovery/registry/registry.js';
-import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
+import type { Announcement, Outcome } from '../../../services/discovery/model/announcement.ts';
+import type { NodeEvent } from '../../../services/discovery/model/node-event.ts';
+import type { ConflictResolverOptions } from '../../../services/discovery/registry/conflict-resolver.ts';
+import { Registry } from '../../../services/discovery/registry/registry.ts';
+import { SightingSlots } from '../../../services/discovery/registry/sighting-slots.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
 import {
   type BootId,
   type Identity,
   newBootId,
   newRunId,
   parseIdentity,
-} from '../../../shared/model/identity.js';
-import { FakeClock, settle } from '../fakes/fake-clock.js';
-import { FakeProber } from '../fakes/fake-prober.js';
+} from '../../../shared/model/identity.ts';
+import { FakeClock, settle } from '../fakes/fake-clock.ts';
+import { FakeProber } from '../fakes/fake-prober.ts';
 
 export interface RegistryHarnessOptions {
   readonly maxNodes?: number;

@@ -3,30 +3,30 @@
 import type {
   NodePresence,
   PresenceProbe,
-} from '../../../services/provisioner/cycle/node-client/presence.js';
-import type { ProvisioningEvent } from '../../../services/provisioner/model/event.js';
-import { parseFingerprint } from '../../../services/provisioner/model/fingerprint.js';
-import type { Member } from '../../../services/provisioner/model/member.js';
+} from '../../../services/provisioner/cycle/node-client/presence.ts';
+import type { ProvisioningEvent } from '../../../services/provisioner/model/event.ts';
+import { parseFingerprint } from '../../../services/provisioner/model/fingerprint.ts';
+import type { Member } from '../../../services/provisioner/model/member.ts';
 import {
   isOpen,
   type NodeRecord,
   type RecordedInstallation,
   type RecordedUpdate,
-} from '../../../services/provisioner/model/node-record.js';
-import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.js';
-import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.js';
+} from '../../../services/provisioner/model/node-record.ts';
+import type { KeyedStore } from '../../../services/provisioner/state/store/keyed-store.ts';
+import { MemoryKeyedStore } from '../../../services/provisioner/state/store/local/memory-keyed-store.ts';
 import type {
   NodeRequest,
   Refusal,
   RolloutFleet,
-} from '../../../services/provisioner/updates/rollouts/context.js';
-import { type Rollout, untouchedPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
-import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rollout-store.js';
-import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.js';
-import type { Obstacle } from '../../../shared/grpc/obstacle.js';
-import { newBootId, newRunId, type RunId } from '../../../shared/model/identity.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { nodeRecord } from '../node-records.js';
+} from '../../../services/provisioner/updates/rollouts/context.ts';
+import { type Rollout, untouchedPositions } from '../../../services/provisioner/updates/rollouts/rollout.ts';
+import { RolloutStore } from '../../../services/provisioner/updates/rollouts/rollout-store.ts';
+import { type RolloutRequest, Rollouts } from '../../../services/provisioner/updates/rollouts/rollouts.ts';
+import type { Obstacle } from '../../../shared/grpc/obstacle.ts';
+import { newBootId, newRunId, type RunId } from '../../../shared/model/identity.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { nodeRecord } from '../node-records.ts';
 
 /** Wraps each write and each request of a member. */
 export type Interceptor = <T>(effect: () => Promise<T>, isRequest?: true) => Promise<T>;

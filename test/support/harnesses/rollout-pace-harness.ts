@@ -1,19 +1,19 @@
 // Joins the rollout engine to real discovery instances and a fleet that checks in, on the fake clock.
 
 import { expect } from 'vitest';
-import { callInNodes } from '../../../services/discovery/api/tunnel-service.js';
-import { PresenceProbe } from '../../../services/provisioner/cycle/node-client/presence.js';
+import { callInNodes } from '../../../services/discovery/api/tunnel-service.ts';
+import { PresenceProbe } from '../../../services/provisioner/cycle/node-client/presence.ts';
 import {
   answerOf,
   type CallInAnswer,
   type WantedNode,
-} from '../../../services/provisioner/cycle/node-client/tunnels.js';
-import { absentPositions } from '../../../services/provisioner/updates/rollouts/rollout.js';
-import type { Identity } from '../../../shared/model/identity.js';
-import { keyFingerprint } from '../../../shared/trust/node-key.js';
-import { seededRandom } from '../../fleets/personas/seeded-random.js';
-import { RolloutSite, refusal } from './rollout-harness.js';
-import { startSwitchboard } from './switchboard-harness.js';
+} from '../../../services/provisioner/cycle/node-client/tunnels.ts';
+import { absentPositions } from '../../../services/provisioner/updates/rollouts/rollout.ts';
+import type { Identity } from '../../../shared/model/identity.ts';
+import { keyFingerprint } from '../../../shared/trust/node-key.ts';
+import { seededRandom } from '../../fleets/personas/seeded-random.ts';
+import { RolloutSite, refusal } from './rollout-harness.ts';
+import { startSwitchboard } from './switchboard-harness.ts';
 
 export interface PaceOptions {
   readonly nodes: number;

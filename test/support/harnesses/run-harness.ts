@@ -1,31 +1,31 @@
 // A test fixture that runs the provisioning steps against a fake node, a fake helper and a fake clock.
 
 import { randomBytes } from 'node:crypto';
-import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
-import { Confirmations } from '../../../services/provisioner/cycle/confirmations.js';
-import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.js';
-import { Fences } from '../../../services/provisioner/cycle/run/fences.js';
+import { defaultDenyPatterns, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.ts';
+import { Confirmations } from '../../../services/provisioner/cycle/confirmations.ts';
+import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.ts';
+import { Fences } from '../../../services/provisioner/cycle/run/fences.ts';
 import type {
   RunInProgress,
   RunResult,
   RunTask,
   StartRun,
-} from '../../../services/provisioner/cycle/run/run.js';
+} from '../../../services/provisioner/cycle/run/run.ts';
 import type {
   Enrolment,
   ReplyObserver,
   RunFeatures,
   UpgradeSettings,
-} from '../../../services/provisioner/cycle/run/run-context.js';
-import { createRunner } from '../../../services/provisioner/cycle/run/runner.js';
-import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../fakes/fake-clock.js';
-import { FakeHelper } from '../fakes/fake-helper.js';
-import { FakeNode, type FakeRpc } from '../fakes/fake-node-agent.js';
-import { RecordingSink } from '../fakes/recording-sink.js';
+} from '../../../services/provisioner/cycle/run/run-context.ts';
+import { createRunner } from '../../../services/provisioner/cycle/run/runner.ts';
+import type { SightedNode } from '../../../services/provisioner/model/node-event.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { FakeClock, settle } from '../fakes/fake-clock.ts';
+import { FakeHelper } from '../fakes/fake-helper.ts';
+import { FakeNode, type FakeRpc } from '../fakes/fake-node-agent.ts';
+import { RecordingSink } from '../fakes/recording-sink.ts';
 
 const defaultSettings = {
   identifyTimeoutMs: 2_000,

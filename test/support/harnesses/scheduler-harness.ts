@@ -1,21 +1,21 @@
 // A test fixture that builds a Scheduler and its intake with a fake clock, fake runs and scripted liveness probes.
 
-import { Confirmations } from '../../../services/provisioner/cycle/confirmations.js';
-import { Intake, type IntakeOptions } from '../../../services/provisioner/cycle/intake/intake.js';
-import { Reports, type ReportsOptions } from '../../../services/provisioner/cycle/intake/reports.js';
-import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.js';
-import { Scheduler, type SchedulerOptions } from '../../../services/provisioner/cycle/queue/scheduler.js';
-import { StalenessPolicy } from '../../../services/provisioner/cycle/queue/staleness.js';
-import type { Fetched } from '../../../services/provisioner/cycle/run/run.js';
-import type { EventSink } from '../../../services/provisioner/model/event.js';
-import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.js';
-import type { SightedNode } from '../../../services/provisioner/model/node-event.js';
-import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { FakeClock, settle } from '../fakes/fake-clock.js';
-import { FakeRecords } from '../fakes/fake-records.js';
-import { FakeRuns } from '../fakes/fake-runs.js';
-import { RecordingSink } from '../fakes/recording-sink.js';
+import { Confirmations } from '../../../services/provisioner/cycle/confirmations.ts';
+import { Intake, type IntakeOptions } from '../../../services/provisioner/cycle/intake/intake.ts';
+import { Reports, type ReportsOptions } from '../../../services/provisioner/cycle/intake/reports.ts';
+import { Breaker } from '../../../services/provisioner/cycle/queue/breaker.ts';
+import { Scheduler, type SchedulerOptions } from '../../../services/provisioner/cycle/queue/scheduler.ts';
+import { StalenessPolicy } from '../../../services/provisioner/cycle/queue/staleness.ts';
+import type { Fetched } from '../../../services/provisioner/cycle/run/run.ts';
+import type { EventSink } from '../../../services/provisioner/model/event.ts';
+import type { IncompleteState } from '../../../services/provisioner/model/incomplete-run.ts';
+import type { SightedNode } from '../../../services/provisioner/model/node-event.ts';
+import type { FailureReason, Outcome } from '../../../services/provisioner/model/outcome.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { FakeClock, settle } from '../fakes/fake-clock.ts';
+import { FakeRecords } from '../fakes/fake-records.ts';
+import { FakeRuns } from '../fakes/fake-runs.ts';
+import { RecordingSink } from '../fakes/recording-sink.ts';
 
 export const intervalMs = 60_000;
 

@@ -1,15 +1,15 @@
 // Runs discovery on a fake clock, with simulated nodes that call home.
 
 import { expect, onTestFinished } from 'vitest';
-import { NodeStream } from '../../../services/discovery/call-home/node-stream.js';
-import { discoverySchema } from '../../../services/discovery/config.js';
-import { Discovery } from '../../../services/discovery/discovery.js';
-import type { Report, ReportType } from '../../../services/discovery/model/announcement.js';
-import { newBootId, parseIdentity } from '../../../shared/model/identity.js';
-import { silentLogger } from '../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../shared/telemetry/metrics.js';
-import { FakeClock } from '../fakes/fake-clock.js';
-import { FakeProber } from '../fakes/fake-prober.js';
+import { NodeStream } from '../../../services/discovery/call-home/node-stream.ts';
+import { discoverySchema } from '../../../services/discovery/config.ts';
+import { Discovery } from '../../../services/discovery/discovery.ts';
+import type { Report, ReportType } from '../../../services/discovery/model/announcement.ts';
+import { newBootId, parseIdentity } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { Metrics } from '../../../shared/telemetry/metrics.ts';
+import { FakeClock } from '../fakes/fake-clock.ts';
+import { FakeProber } from '../fakes/fake-prober.ts';
 
 export async function startSwitchboard(settings: Readonly<Record<string, unknown>>, clock = new FakeClock()) {
   const config = discoverySchema.parse({ tls: { mode: 'insecure' }, ...settings });

@@ -1,18 +1,18 @@
 // Test data and a builder for the explanations of why a host is waiting.
 
-import type { ReleaseCause } from '../../../services/provisioner/model/event.js';
-import type { NodeRecord, NodeState } from '../../../services/provisioner/model/node-record.js';
+import type { ReleaseCause } from '../../../services/provisioner/model/event.ts';
+import type { NodeRecord, NodeState } from '../../../services/provisioner/model/node-record.ts';
 import type {
   HostFacts,
   HostSituation,
   ShownRun,
   Wait,
   WaitContext,
-} from '../../../services/provisioner/monitoring/status/waits/wait.js';
-import { waitsOf } from '../../../services/provisioner/monitoring/status/waits/waits.js';
-import { newRunId } from '../../../shared/model/identity.js';
-import { boot } from '../node-events.js';
-import { nodeRecord } from '../node-records.js';
+} from '../../../services/provisioner/monitoring/status/waits/wait.ts';
+import { waitsOf } from '../../../services/provisioner/monitoring/status/waits/waits.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { boot } from '../node-events.ts';
+import { nodeRecord } from '../node-records.ts';
 
 export const now = Date.UTC(2030, 0, 1);
 export const until = now + 240_000;

@@ -1,7 +1,7 @@
 // Issues RS256 service account tokens from a real kube-apiserver.
 
-import { type ApiServer, startApiServer } from '../kubernetes/api-server.js';
-import type { JwtIssuer } from './issuer.js';
+import { type ApiServer, startApiServer } from '../kubernetes/api-server.ts';
+import type { JwtIssuer } from './issuer.ts';
 
 const accounts = '/api/v1/namespaces/default/serviceaccounts';
 const account = 'machine';

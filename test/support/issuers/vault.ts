@@ -1,9 +1,9 @@
 // Issues ES384 identity tokens from a real Vault server, with the nested claim of AWS STS.
 
 import { randomUUID } from 'node:crypto';
-import { type JsonClient, jsonClient } from '../servers/json-client.js';
-import { startVaultServer, type VaultServer } from '../servers/vault.js';
-import type { JwtIssuer } from './issuer.js';
+import { type JsonClient, jsonClient } from '../servers/json-client.ts';
+import { startVaultServer, type VaultServer } from '../servers/vault.ts';
+import type { JwtIssuer } from './issuer.ts';
 
 const oidc = '/v1/identity/oidc';
 const key = 'machines';

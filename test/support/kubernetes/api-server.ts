@@ -5,10 +5,10 @@ import { generateKeyPairSync, randomUUID } from 'node:crypto';
 import { appendFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { makeAuthority, makeCertificate } from '../certificates.js';
-import { type JsonClient, jsonClient } from '../servers/json-client.js';
-import { isOnPath, type ServerProcess, startServer } from '../servers/server-process.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { makeAuthority, makeCertificate } from '../certificates.ts';
+import { type JsonClient, jsonClient } from '../servers/json-client.ts';
+import { isOnPath, type ServerProcess, startServer } from '../servers/server-process.ts';
 
 const programs = ['etcd', 'kube-apiserver', 'kubectl', 'helm'];
 const host = '127.0.0.1';

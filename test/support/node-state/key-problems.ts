@@ -1,8 +1,8 @@
 // Checks that the keys, server token and certificates on a node's disk match and have the right permissions.
 
 import { dirname, join } from 'node:path';
-import type { Files } from '../../../shared/agent/state/files.js';
-import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../../../shared/agent/state/keys.js';
+import type { Files } from '../../../shared/agent/state/files.ts';
+import { matchesPrivateKey, publicKeyOfSeed, publicKeyOfToken } from '../../../shared/agent/state/keys.ts';
 import {
   certificateName,
   csrFile,
@@ -11,8 +11,8 @@ import {
   seedFile,
   serverTokenFile,
   sslFolder,
-} from '../../../shared/agent/state/layout.js';
-import { tryParseCertificate } from '../../../shared/tls/certificate-chain.js';
+} from '../../../shared/agent/state/layout.ts';
+import { tryParseCertificate } from '../../../shared/tls/certificate-chain.ts';
 
 /** Reads a file relative to the node's directory. Returns undefined if it does not exist. */
 export type ReadFile = (path: string) => Promise<string | undefined>;

@@ -1,12 +1,12 @@
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
-import { commitConfiguration } from '../../../shared/agent/state/node-state.js';
-import { Semaphore } from '../../../shared/async/semaphore.js';
-import { newRunId, parseIdentity } from '../../../shared/model/identity.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.js';
-import { makeCertificate, type TestCertificate } from '../certificates.js';
-import { CrashingFiles } from '../fakes/crashing-files.js';
-import { MockNodeStore } from '../fakes/mock-node-store.js';
-import { readNodeState } from './read-node-state.js';
+import { commitConfiguration } from '../../../shared/agent/state/node-state.ts';
+import { Semaphore } from '../../../shared/async/semaphore.ts';
+import { newRunId, parseIdentity } from '../../../shared/model/identity.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../../shared/trust/raw-keys.ts';
+import { makeCertificate, type TestCertificate } from '../certificates.ts';
+import { CrashingFiles } from '../fakes/crashing-files.ts';
+import { MockNodeStore } from '../fakes/mock-node-store.ts';
+import { readNodeState } from './read-node-state.ts';
 
 const identity = parseIdentity('node-1.example.net') ?? expect.fail();
 const directory = '/nodes/node-1.example.net';

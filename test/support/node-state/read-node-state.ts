@@ -3,8 +3,8 @@
 
 import { createHash } from 'node:crypto';
 import { basename, join } from 'node:path';
-import { isHelperFile } from '../../../services/mock-node/platform/helper-files.js';
-import { diskFiles, type Files } from '../../../shared/agent/state/files.js';
+import { isHelperFile } from '../../../services/mock-node/platform/helper-files.ts';
+import { diskFiles, type Files } from '../../../shared/agent/state/files.ts';
 import {
   certificateName,
   configurationEntries,
@@ -14,11 +14,11 @@ import {
   seedFile,
   settingsFile,
   stagedPath,
-} from '../../../shared/agent/state/layout.js';
-import { decodeManifest } from '../../../shared/agent/state/manifest.js';
-import type { CommittedConfiguration, RunRecord } from '../../../shared/agent/state/node-state.js';
-import { parseSettings, type Settings } from '../../../shared/agent/state/settings.js';
-import { findKeyMismatches, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.js';
+} from '../../../shared/agent/state/layout.ts';
+import { decodeManifest } from '../../../shared/agent/state/manifest.ts';
+import type { CommittedConfiguration, RunRecord } from '../../../shared/agent/state/node-state.ts';
+import { parseSettings, type Settings } from '../../../shared/agent/state/settings.ts';
+import { findKeyMismatches, findWrongKeyModes, modeProblem, type ReadFile } from './key-problems.ts';
 
 export interface NodeOnDisk {
   readonly identity: string;

@@ -4,7 +4,7 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { loadSync, type ServiceDefinition } from '@grpc/proto-loader';
-import { listenAnywhere } from '../e2e/listen.js';
+import { listenAnywhere } from '../e2e/listen.ts';
 
 export interface ReceivedSpan {
   readonly traceId: string;

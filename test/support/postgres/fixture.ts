@@ -1,11 +1,11 @@
 // Ties temporary PostgreSQL servers and connection pools to the lifetime of a test or a test file.
 
 import { afterAll, beforeAll, onTestFinished } from 'vitest';
-import type { MemberConfig } from '../../../services/provisioner/settings/cluster.js';
-import type { Database } from '../../../services/provisioner/state/store/postgres/database.js';
-import { openDatabase } from '../../../services/provisioner/state/store/postgres/open-database.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { PostgresServer } from './server.js';
+import type { MemberConfig } from '../../../services/provisioner/settings/cluster.ts';
+import type { Database } from '../../../services/provisioner/state/store/postgres/database.ts';
+import { openDatabase } from '../../../services/provisioner/state/store/postgres/open-database.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { PostgresServer } from './server.ts';
 
 /** Starts one server for the enclosing file or suite. Call the result inside a test. */
 export function sharedPostgres(): () => PostgresServer {

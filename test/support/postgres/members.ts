@@ -2,16 +2,16 @@
 
 import { credentials } from '@grpc/grpc-js';
 import { onTestFinished } from 'vitest';
-import type { ProvisionerApp } from '../../../services/provisioner/app.js';
+import type { ProvisionerApp } from '../../../services/provisioner/app.ts';
 import {
   type Event,
   GapReason,
   type LogPosition,
   ProvisioningEventServiceClient,
   type WatchEventsResponse,
-} from '../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Site, startDiscovery } from '../../integration/provisioner-support.js';
-import { slipway } from '../fakes/fake-terminal.js';
+} from '../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Site, startDiscovery } from '../../integration/provisioner-support.ts';
+import { slipway } from '../fakes/fake-terminal.ts';
 
 export interface TestMember {
   readonly app: ProvisionerApp;

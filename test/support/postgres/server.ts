@@ -17,7 +17,7 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import pg from 'pg';
-import { freePort } from '../free-ports.js';
+import { freePort } from '../free-ports.ts';
 
 const startTimeoutMs = 120_000;
 

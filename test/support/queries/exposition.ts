@@ -1,6 +1,6 @@
 // Parses the Prometheus text format and evaluates selectors against it.
 
-import type { Matcher, Selector } from './promql.js';
+import type { Matcher, Selector } from './promql.ts';
 
 export interface Series {
   readonly name: string;

@@ -6,10 +6,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
 import { stringify } from 'yaml';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { projectRoot } from '../../../cli/files/project-root.js';
-import { temporaryDirectory } from '../temporary-directory.js';
-import { prometheusConfig } from './shipped.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { projectRoot } from '../../../cli/files/project-root.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
+import { prometheusConfig } from './shipped.ts';
 
 export interface Sample {
   readonly labels: Readonly<Record<string, string>>;

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { readQuery } from './promql.js';
+import { readQuery } from './promql.ts';
 
 /** Returns the query's selectors as `function metric`. */
 function selected(text: string): string[] {

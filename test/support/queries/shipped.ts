@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
-import { projectRoot } from '../../../cli/files/project-root.js';
+import { projectRoot } from '../../../cli/files/project-root.ts';
 
 export interface ShippedQuery {
   /** The alert or panel that contains the query, for failure messages. */

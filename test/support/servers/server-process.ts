@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
-import { until } from '../../../cli/demo/launch/until.js';
+import { until } from '../../../cli/demo/launch/until.ts';
 
 const maxOutputLength = 8_000;
 

@@ -4,9 +4,9 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { type JsonClient, jsonClient } from './json-client.js';
-import { isOnPath, startServer } from './server-process.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { type JsonClient, jsonClient } from './json-client.ts';
+import { isOnPath, startServer } from './server-process.ts';
 
 const rootToken = 'root';
 

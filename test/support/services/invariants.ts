@@ -2,9 +2,9 @@
 
 import { join } from 'node:path';
 import { expect } from 'vitest';
-import { contentOf } from './model-daemon.js';
-import type { HookCall, ModelMachine } from './model-machine.js';
-import type { Profile, Round } from './scenarios.js';
+import { contentOf } from './model-daemon.ts';
+import type { HookCall, ModelMachine } from './model-machine.ts';
+import type { Profile, Round } from './scenarios.ts';
 
 /** One update, and the state of the machine before it. */
 export interface Step {

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DaemonTraits } from './scenarios.js';
+import type { DaemonTraits } from './scenarios.ts';
 
 export interface DaemonState {
   /** Undefined while the daemon is stopped. */

@@ -6,16 +6,16 @@
 import { EventEmitter } from 'node:events';
 import { appendFileSync, cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { recoverCommand } from '../../../services/agent/control/recover.js';
-import type { SpawnHook } from '../../../services/agent/platform/hooks.js';
-import { readJournal } from '../../../services/agent/platform/journal.js';
-import type { Configuration } from '../../../shared/agent/core/configuration.js';
-import { type Clock, systemClock } from '../../../shared/async/clock.js';
-import { agentConfiguration } from '../agent-configurations.js';
-import { boundCall } from '../agent-updates.js';
-import { LinuxAgentHarness } from '../harnesses/linux-agent-harness.js';
-import { ModelDaemon } from './model-daemon.js';
-import type { DaemonTraits, Profile, Round } from './scenarios.js';
+import { recoverCommand } from '../../../services/agent/control/recover.ts';
+import type { SpawnHook } from '../../../services/agent/platform/hooks.ts';
+import { readJournal } from '../../../services/agent/platform/journal.ts';
+import type { Configuration } from '../../../shared/agent/core/configuration.ts';
+import { type Clock, systemClock } from '../../../shared/async/clock.ts';
+import { agentConfiguration } from '../agent-configurations.ts';
+import { boundCall } from '../agent-updates.ts';
+import { LinuxAgentHarness } from '../harnesses/linux-agent-harness.ts';
+import { ModelDaemon } from './model-daemon.ts';
+import type { DaemonTraits, Profile, Round } from './scenarios.ts';
 
 /** The test's mock of node:fs calls `onChange` before each rename and removal, and returns `bootId` as the kernel's. */
 export interface Kernel {

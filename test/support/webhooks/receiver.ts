@@ -9,8 +9,8 @@ import { buffer } from 'node:stream/consumers';
 import { CloudEvent, HTTP } from 'cloudevents';
 import { Webhook } from 'standardwebhooks';
 import { expect, onTestFinished } from 'vitest';
-import { freePorts } from '../../../cli/demo/launch/ports.js';
-import { temporaryDirectory } from '../temporary-directory.js';
+import { freePorts } from '../../../cli/demo/launch/ports.ts';
+import { temporaryDirectory } from '../temporary-directory.ts';
 
 export interface ReceivedEvent {
   readonly id: string;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { makeCsr } from '../../support/csr-maker.js';
-import { MalformedFileError } from '../checker.js';
-import { csr } from './csr.js';
+import { makeCsr } from '../../support/csr-maker.ts';
+import { MalformedFileError } from '../checker.ts';
+import { csr } from './csr.ts';
 
 const denied = makeCsr({ dns: ['bob.choria'] });
 

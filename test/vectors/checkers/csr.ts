@@ -1,10 +1,10 @@
 // Checks csr.json: certificate signing requests against a deny list. Each rejection must have the expected reason.
 
 import * as z from 'zod';
-import { checkCsr } from '../../../services/provisioner/content/csr/csr.js';
-import { CsrError, type CsrFault } from '../../../services/provisioner/content/csr/csr-error.js';
-import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
-import { checker, type Verdict } from '../checker.js';
+import { checkCsr } from '../../../services/provisioner/content/csr/csr.ts';
+import { CsrError, type CsrFault } from '../../../services/provisioner/content/csr/csr-error.ts';
+import { parseDenyList } from '../../../services/provisioner/content/csr/deny-list.ts';
+import { checker, type Verdict } from '../checker.ts';
 
 const shape = z.object({
   name: z.string(),

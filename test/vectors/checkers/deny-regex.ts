@@ -1,8 +1,8 @@
 // Checks deny-regex.json: names against deny list patterns.
 
 import * as z from 'zod';
-import { DenyListError, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.js';
-import { checker, same } from '../checker.js';
+import { DenyListError, parseDenyList } from '../../../services/provisioner/content/csr/deny-list.ts';
+import { checker, same } from '../checker.ts';
 
 const shape = z.object({
   name: z.string(),

@@ -1,8 +1,8 @@
 // Checks durations.json: the parsing of durations in settings.
 
 import * as z from 'zod';
-import { DurationError, parseDuration } from '../../../shared/config/durations.js';
-import { checker, same } from '../checker.js';
+import { DurationError, parseDuration } from '../../../shared/config/durations.ts';
+import { checker, same } from '../checker.ts';
 
 const shape = z.discriminatedUnion('ok', [
   /** `ns`: nanoseconds. */

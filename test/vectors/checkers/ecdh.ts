@@ -2,11 +2,11 @@
 
 import { createPrivateKey, createPublicKey, type KeyObject } from 'node:crypto';
 import * as z from 'zod';
-import { decodeHex } from '../../../shared/trust/hex.js';
-import { decryptKey, encryptKey, sharedSecret } from '../../../shared/trust/key-transfer.js';
-import { Secret } from '../../../shared/trust/secret.js';
-import { checker, same, together, type Verdict, within } from '../checker.js';
-import { outcome, refusedFor } from './trust-verdict.js';
+import { decodeHex } from '../../../shared/trust/hex.ts';
+import { decryptKey, encryptKey, sharedSecret } from '../../../shared/trust/key-transfer.ts';
+import { Secret } from '../../../shared/trust/secret.ts';
+import { checker, same, together, type Verdict, within } from '../checker.ts';
+import { outcome, refusedFor } from './trust-verdict.ts';
 
 const exchange = z.object({
   source: z.string(),

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { helperReplies } from './helper-replies.js';
+import { helperReplies } from './helper-replies.ts';
 
 const context = {
   now: 1_800_000_000,

@@ -4,18 +4,18 @@ import * as z from 'zod';
 import {
   type HelperRun,
   interpretHelperResult,
-} from '../../../services/provisioner/content/helper/interpret-result.js';
-import type { EncryptedKey } from '../../../services/provisioner/cycle/run/configuration.js';
+} from '../../../services/provisioner/content/helper/interpret-result.ts';
+import type { EncryptedKey } from '../../../services/provisioner/cycle/run/configuration.ts';
 import {
   type Credentials,
   type DecisionContext,
   decide,
-} from '../../../services/provisioner/cycle/run/decision.js';
-import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.js';
-import { encryptKey } from '../../../shared/trust/key-transfer.js';
-import type { Secret } from '../../../shared/trust/secret.js';
-import { checker, same, type Verdict } from '../checker.js';
-import { mintServerToken, nodePublicKey } from '../mint-server-token.js';
+} from '../../../services/provisioner/cycle/run/decision.ts';
+import { HelperError, type HelperReply } from '../../../services/provisioner/model/helper.ts';
+import { encryptKey } from '../../../shared/trust/key-transfer.ts';
+import type { Secret } from '../../../shared/trust/secret.ts';
+import { checker, same, type Verdict } from '../checker.ts';
+import { mintServerToken, nodePublicKey } from '../mint-server-token.ts';
 
 const serverJwtShape = z.object({
   ou: z.string(),

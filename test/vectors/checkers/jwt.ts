@@ -1,17 +1,17 @@
 // Checks jwt.json: provisioning tokens, server tokens from other implementations, KSUIDs and issuing under a chain.
 
 import * as z from 'zod';
-import { newKsuid } from '../../../shared/trust/ksuid.js';
-import { verifyProvisioningToken } from '../../../shared/trust/provisioning-token.js';
+import { newKsuid } from '../../../shared/trust/ksuid.ts';
+import { verifyProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
 import {
   createServerTokenIssuer,
   type ServerTokenClaims,
   verifyServerToken,
-} from '../../../shared/trust/server-token.js';
-import { parseVerificationKey } from '../../../shared/trust/verification-key.js';
-import { checker, same, together, type Verdict, within } from '../checker.js';
-import { provisioningFaults, serverFaults } from './token-faults.js';
-import { accepted, refusedFor } from './trust-verdict.js';
+} from '../../../shared/trust/server-token.ts';
+import { parseVerificationKey } from '../../../shared/trust/verification-key.ts';
+import { checker, same, together, type Verdict, within } from '../checker.ts';
+import { provisioningFaults, serverFaults } from './token-faults.ts';
+import { accepted, refusedFor } from './trust-verdict.ts';
 
 const tokenCase = z.object({
   name: z.string(),

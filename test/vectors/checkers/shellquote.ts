@@ -1,8 +1,8 @@
 // Checks shellquote.json: splitting the `helper` setting into words.
 
 import * as z from 'zod';
-import { splitWords, WordsError } from '../../../shared/process/shell-words.js';
-import { checker, same } from '../checker.js';
+import { splitWords, WordsError } from '../../../shared/process/shell-words.ts';
+import { checker, same } from '../checker.ts';
 
 const shape = z.object({
   input: z.string(),

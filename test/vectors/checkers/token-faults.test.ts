@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { provisioningFaults, serverFaults } from './token-faults.js';
+import { provisioningFaults, serverFaults } from './token-faults.ts';
 
 interface Case {
   readonly name: string;

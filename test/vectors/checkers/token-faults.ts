@@ -2,7 +2,7 @@
 // token for the right reason.
 
 import { createPublicKey, type KeyObject, verify, X509Certificate } from 'node:crypto';
-import type { TrustFault } from '../../../shared/trust/trust-error.js';
+import type { TrustFault } from '../../../shared/trust/trust-error.ts';
 
 type Json = Readonly<Record<string, unknown>>;
 

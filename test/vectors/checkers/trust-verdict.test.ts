@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { TrustError, type TrustFault } from '../../../shared/trust/trust-error.js';
-import { accepted, refusedFor } from './trust-verdict.js';
+import { TrustError, type TrustFault } from '../../../shared/trust/trust-error.ts';
+import { accepted, refusedFor } from './trust-verdict.ts';
 
 function refusing(fault: TrustFault) {
   return () => {

@@ -1,7 +1,7 @@
 // Verdicts for cases that must be accepted, or refused with a specific TrustError fault.
 
-import { TrustError, type TrustFault } from '../../../shared/trust/trust-error.js';
-import type { Verdict } from '../checker.js';
+import { TrustError, type TrustFault } from '../../../shared/trust/trust-error.ts';
+import type { Verdict } from '../checker.ts';
 
 /** Returns the result of `attempt`, or the fault of the TrustError that it throws. */
 export async function outcome<T>(

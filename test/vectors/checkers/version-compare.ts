@@ -1,8 +1,8 @@
 // Checks version-compare.json: the ordering of release versions.
 
 import * as z from 'zod';
-import { compareReleases } from '../../../services/provisioner/model/release-version.js';
-import { checker, same } from '../checker.js';
+import { compareReleases } from '../../../services/provisioner/model/release-version.ts';
+import { checker, same } from '../checker.ts';
 
 /** `expected` is -1 if a is older than b, 0 if they are equal, and 1 if a is newer. */
 const shape = z.object({ a: z.string(), b: z.string(), expected: z.literal([-1, 0, 1]) });

@@ -1,9 +1,9 @@
 // Keeps a change away from the helper's nodes, which a provisioner of 0.6.0 or older would select.
 // Remove it when the command stops supporting those provisioners.
 
-import type { ChangeOptions } from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { type NodePlan, PlanResult } from '../../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { type ChangePlan, maxListedNodes } from '../runner.js';
+import type { ChangeOptions } from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { type NodePlan, PlanResult } from '../../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { type ChangePlan, maxListedNodes } from '../runner.ts';
 
 /** Returns the plan as a newer provisioner makes it, and the options that skip the helper's nodes. */
 export function withoutHelperNodes(

@@ -1,31 +1,31 @@
 // Carries out a change from the command, for a site with a provisioner that is older than 0.6.0.
 // Remove it when the command stops supporting those provisioners.
 
-import { ChangeApi } from '../../../../client/change-api.js';
-import { pageSize, pagesOf } from '../../../../client/pages.js';
-import { rowMatcherOf } from '../../../../services/provisioner/offline/profiles.js';
+import { ChangeApi } from '../../../../client/change-api.ts';
+import { pageSize, pagesOf } from '../../../../client/pages.ts';
+import { rowMatcherOf } from '../../../../services/provisioner/offline/profiles.ts';
 import {
   Change,
   type ChangeOptions,
   PlanChangeResponse,
-} from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { NodeFilter, NodeState } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { PlanNodesResponse } from '../../../../shared/gen/slipway/provisioner/v1/plan.js';
-import { RevisionServiceService as revisions } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { CommandError, exitCodes } from '../../../command-error.js';
-import { filterOf, hasFilter } from '../../../options/node-filter.js';
-import type { ReportNodes } from '../../../presentation/text/progress.js';
-import { countLeftOut } from '../../../rollout/left-out.js';
-import type { MatchedNode } from '../../../rollout/matched-node.js';
-import { selectUpdates } from '../../../rollout/select-updates.js';
-import { findNodes, type Provisioner, startSelected } from '../../../rollout/start.js';
-import type { Terminal } from '../../../terminal.js';
-import type { Proposal } from '../proposal.js';
-import { type Approval, type ChangePlan, type ChangeRunner, type Flags, joinPages } from '../runner.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { NodeFilter, NodeState } from '../../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { PlanNodesResponse } from '../../../../shared/gen/slipway/provisioner/v1/plan.ts';
+import { RevisionServiceService as revisions } from '../../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { CommandError, exitCodes } from '../../../command-error.ts';
+import { filterOf, hasFilter } from '../../../options/node-filter.ts';
+import type { ReportNodes } from '../../../presentation/text/progress.ts';
+import { countLeftOut } from '../../../rollout/left-out.ts';
+import type { MatchedNode } from '../../../rollout/matched-node.ts';
+import { selectUpdates } from '../../../rollout/select-updates.ts';
+import { findNodes, type Provisioner, startSelected } from '../../../rollout/start.ts';
+import type { Terminal } from '../../../terminal.ts';
+import type { Proposal } from '../proposal.ts';
+import { type Approval, type ChangePlan, type ChangeRunner, type Flags, joinPages } from '../runner.ts';
 
 export class OlderRunner implements ChangeRunner {
   readonly #provisioner: Provisioner;

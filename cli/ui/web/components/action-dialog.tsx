@@ -2,12 +2,12 @@
 
 import type { JSX } from 'preact';
 import { useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { ActionRequest } from '../../protocol.js';
-import { perform } from '../api.js';
-import { type Prompt, sizeOf } from '../prompts.js';
-import { href } from '../route.js';
-import { asSentence } from '../text.js';
-import { Prose } from './basics.js';
+import type { ActionRequest } from '../../protocol.ts';
+import { perform } from '../api.ts';
+import { type Prompt, sizeOf } from '../prompts.tsx';
+import { href } from '../route.ts';
+import { asSentence } from '../text.ts';
+import { Prose } from './basics.tsx';
 
 interface ActionDialogProps {
   readonly prompt: Prompt;

@@ -1,10 +1,10 @@
 // The list of everything that needs an operator, with a link to each remedy.
 
 import type { JSX } from 'preact';
-import type { Overview } from '../../protocol.js';
-import { href } from '../route.js';
-import { Card } from './basics.js';
-import { Icon } from './icon.js';
+import type { Overview } from '../../protocol.ts';
+import { href } from '../route.ts';
+import { Card } from './basics.tsx';
+import { Icon } from './icon.tsx';
 
 export function Attention({ overview }: { readonly overview: Overview }): JSX.Element {
   const { attention: items, gaps } = overview;

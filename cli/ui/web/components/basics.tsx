@@ -1,10 +1,10 @@
 // Small building blocks that several pages use.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { Fact, HealthName, StateName, TonedText } from '../../protocol.js';
-import { href } from '../route.js';
-import { asSentence } from '../text.js';
-import { Icon, type IconName } from './icon.js';
+import type { Fact, HealthName, StateName, TonedText } from '../../protocol.ts';
+import { href } from '../route.ts';
+import { asSentence } from '../text.ts';
+import { Icon, type IconName } from './icon.tsx';
 
 interface CardProps {
   readonly title: string;

@@ -1,9 +1,9 @@
 // A list of changes, and the parts that it shares with the page of one.
 
 import type { JSX } from 'preact';
-import type { ChangeRow } from '../../protocol.js';
-import { href } from '../route.js';
-import { Badge } from './basics.js';
+import type { ChangeRow } from '../../protocol.ts';
+import { href } from '../route.ts';
+import { Badge } from './basics.tsx';
 
 interface ChangeProps {
   readonly change: ChangeRow;

@@ -3,10 +3,10 @@
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import UPlot from 'uplot';
-import type { Sample } from '../../protocol.js';
-import { formatNumber } from '../text.js';
-import type { Theme } from '../theme.js';
-import { Card } from './basics.js';
+import type { Sample } from '../../protocol.ts';
+import { formatNumber } from '../text.ts';
+import type { Theme } from '../theme.ts';
+import { Card } from './basics.tsx';
 
 export interface Series {
   readonly key: Exclude<keyof Sample, 'time'>;

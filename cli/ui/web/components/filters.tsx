@@ -2,9 +2,9 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import type { Choice, PageName } from '../../protocol.js';
-import { href, setFilters } from '../route.js';
-import { Icon } from './icon.js';
+import type { Choice, PageName } from '../../protocol.ts';
+import { href, setFilters } from '../route.ts';
+import { Icon } from './icon.tsx';
 
 const debounceMs = 200;
 

@@ -1,10 +1,10 @@
 // The fleet's health, in all and by profile, and the expiry of its credentials. Each number links to its nodes.
 
 import type { JSX } from 'preact';
-import type { FleetHealth } from '../../protocol.js';
-import { href } from '../route.js';
-import { count, formatNumber } from '../text.js';
-import { Card } from './basics.js';
+import type { FleetHealth } from '../../protocol.ts';
+import { href } from '../route.ts';
+import { count, formatNumber } from '../text.ts';
+import { Card } from './basics.tsx';
 
 interface HealthProps {
   readonly health: FleetHealth;

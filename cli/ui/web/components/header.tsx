@@ -1,13 +1,13 @@
 // The top bar: navigation, connection state, the caller, the theme switch, and pause or resume.
 
 import type { JSX } from 'preact';
-import type { PageName, Tone } from '../../protocol.js';
-import type { Connection, Live } from '../live.js';
-import { type OnAction, pausePrompt, resumePrompt } from '../prompts.js';
-import { href } from '../route.js';
-import type { Theme } from '../theme.js';
-import { Icon } from './icon.js';
-import { SignOut } from './sign-out.js';
+import type { PageName, Tone } from '../../protocol.ts';
+import type { Connection, Live } from '../live.ts';
+import { type OnAction, pausePrompt, resumePrompt } from '../prompts.tsx';
+import { href } from '../route.ts';
+import type { Theme } from '../theme.ts';
+import { Icon } from './icon.tsx';
+import { SignOut } from './sign-out.tsx';
 
 const links = [
   ['overview', 'Overview'],

@@ -1,8 +1,8 @@
 // The members of a cluster, with their states and their shares of the nodes.
 
 import type { JSX } from 'preact';
-import type { Member } from '../../protocol.js';
-import { Badge, Card } from './basics.js';
+import type { Member } from '../../protocol.ts';
+import { Badge, Card } from './basics.tsx';
 
 export function Members({ members }: { readonly members: readonly Member[] }): JSX.Element | null {
   if (members.length === 0) return null;

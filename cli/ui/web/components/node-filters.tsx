@@ -2,9 +2,9 @@
 
 import type { ComponentChildren, JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { Choice, Overview, PageName } from '../../protocol.js';
-import { href } from '../route.js';
-import { ListFilter, Search, Select } from './filters.js';
+import type { Choice, Overview, PageName } from '../../protocol.ts';
+import { href } from '../route.ts';
+import { ListFilter, Search, Select } from './filters.tsx';
 
 interface NodeFiltersProps {
   readonly page: PageName;

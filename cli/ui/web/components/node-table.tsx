@@ -1,10 +1,10 @@
 // The table of the nodes page, with sortable columns and a checkbox for each node.
 
 import type { ComponentChildren, JSX } from 'preact';
-import type { NodeRow } from '../../protocol.js';
-import { setFilters } from '../route.js';
-import { Checkbox, HealthBadge, Labels, NodeLink, StateBadge } from './basics.js';
-import { Icon } from './icon.js';
+import type { NodeRow } from '../../protocol.ts';
+import { setFilters } from '../route.ts';
+import { Checkbox, HealthBadge, Labels, NodeLink, StateBadge } from './basics.tsx';
+import { Icon } from './icon.tsx';
 
 interface Column {
   readonly title: string;

@@ -2,8 +2,8 @@
 
 import type { JSX } from 'preact';
 import { useState } from 'preact/hooks';
-import type { RunTimeline } from '../../protocol.js';
-import { Badge } from './basics.js';
+import type { RunTimeline } from '../../protocol.ts';
+import { Badge } from './basics.tsx';
 
 /** The newest run is expanded until the user decides otherwise. */
 export function Run({

@@ -1,7 +1,7 @@
 // The header's sign-out button, which only a dashboard that runs as a service shows.
 
 import type { JSX } from 'preact';
-import { isService, signOut } from '../api.js';
+import { isService, signOut } from '../api.ts';
 
 export function SignOut(): JSX.Element | null {
   if (!isService) return null;

@@ -1,13 +1,13 @@
 // The page of one change, or of a rollout without a change: its paths, its failures, and then its other nodes.
 
 import type { JSX } from 'preact';
-import type { ChangeDetails, NodeGroup, ResultList } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Badge, Card, Facts, FactsCard, NodeLink, Pending } from '../components/basics.js';
-import { Byline, ChangeBadges, ChangeBar, ChangeLink, UndoCommand } from '../components/change.js';
-import { type OnAction, steerPrompt } from '../prompts.js';
-import { href, useDocumentTitle } from '../route.js';
-import { formatNumber } from '../text.js';
+import type { ChangeDetails, NodeGroup, ResultList } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Badge, Card, Facts, FactsCard, NodeLink, Pending } from '../components/basics.tsx';
+import { Byline, ChangeBadges, ChangeBar, ChangeLink, UndoCommand } from '../components/change.tsx';
+import { type OnAction, steerPrompt } from '../prompts.tsx';
+import { href, useDocumentTitle } from '../route.ts';
+import { formatNumber } from '../text.ts';
 
 interface PageProps {
   readonly id: string;

@@ -1,11 +1,11 @@
 // The list of changes, with the rollouts that no change has started.
 
 import type { JSX } from 'preact';
-import type { ChangeRow } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Empty, Pending } from '../components/basics.js';
-import { ChangeList } from '../components/change.js';
-import { href } from '../route.js';
+import type { ChangeRow } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Empty, Pending } from '../components/basics.tsx';
+import { ChangeList } from '../components/change.tsx';
+import { href } from '../route.ts';
 
 export function ChangesPage({ canPlan }: { readonly canPlan: boolean }): JSX.Element {
   const { data, error } = useResource<readonly ChangeRow[]>(apiUrl('changes'));

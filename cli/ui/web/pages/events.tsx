@@ -1,12 +1,12 @@
 // The events page: a live list of the newest events, or the stored ones page by page.
 
 import type { JSX } from 'preact';
-import { type EventRow, liveEventRows, type Page } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Badge, Empty, NodeLink, Pending } from '../components/basics.js';
-import { Pager, RemovableChip, Search, Select } from '../components/filters.js';
-import type { Live } from '../live.js';
-import { setFilters } from '../route.js';
+import { type EventRow, liveEventRows, type Page } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Badge, Empty, NodeLink, Pending } from '../components/basics.tsx';
+import { Pager, RemovableChip, Search, Select } from '../components/filters.tsx';
+import type { Live } from '../live.ts';
+import { setFilters } from '../route.ts';
 
 /** Returns whether the page shows the live list, as opposed to the history. */
 export function isLiveList(query: URLSearchParams): boolean {

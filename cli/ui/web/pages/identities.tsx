@@ -1,10 +1,10 @@
 // The identities page: the machines that wait for approval, and the names that are bound or retired.
 
 import type { JSX } from 'preact';
-import type { BindingRow, Identities, PendingRow } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Badge, Card, Empty, NodeLink, Pending, Prose } from '../components/basics.js';
-import { Pager, Search } from '../components/filters.js';
+import type { BindingRow, Identities, PendingRow } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Badge, Card, Empty, NodeLink, Pending, Prose } from '../components/basics.tsx';
+import { Pager, Search } from '../components/filters.tsx';
 import {
   approvePrompt,
   nodePrompt,
@@ -12,8 +12,8 @@ import {
   openEnrolmentPrompt,
   type Prompt,
   verifyPrompt,
-} from '../prompts.js';
-import { count } from '../text.js';
+} from '../prompts.tsx';
+import { count } from '../text.ts';
 
 interface IdentitiesPageProps {
   readonly query: URLSearchParams;

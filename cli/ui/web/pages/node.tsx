@@ -1,8 +1,8 @@
 // The page of one node: the answer of `slipway why`, its key and configuration, its runs, and operators' actions.
 
 import type { JSX } from 'preact';
-import type { NodeAction, NodeDetails } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
+import type { NodeAction, NodeDetails } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
 import {
   Badge,
   Card,
@@ -13,11 +13,11 @@ import {
   Labels,
   Pending,
   StateBadge,
-} from '../components/basics.js';
-import { Run } from '../components/run-timeline.js';
-import { nodePrompt, type OnAction } from '../prompts.js';
-import { href } from '../route.js';
-import { asSentence } from '../text.js';
+} from '../components/basics.tsx';
+import { Run } from '../components/run-timeline.tsx';
+import { nodePrompt, type OnAction } from '../prompts.tsx';
+import { href } from '../route.ts';
+import { asSentence } from '../text.ts';
 
 const buttonClasses: Readonly<Record<NodeAction, string>> = {
   retry: 'button primary',

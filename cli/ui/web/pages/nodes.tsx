@@ -10,13 +10,13 @@ import {
   type Overview,
   rolloutOperations,
   type Selection,
-} from '../../protocol.js';
-import { apiUrl, download, selectAll, useResource } from '../api.js';
-import { Empty, Pending } from '../components/basics.js';
-import { Pager, Select } from '../components/filters.js';
-import { Icon } from '../components/icon.js';
-import { filtersIn, NodeFilters } from '../components/node-filters.js';
-import { columns, NodeTable } from '../components/node-table.js';
+} from '../../protocol.ts';
+import { apiUrl, download, selectAll, useResource } from '../api.ts';
+import { Empty, Pending } from '../components/basics.tsx';
+import { Pager, Select } from '../components/filters.tsx';
+import { Icon } from '../components/icon.tsx';
+import { filtersIn, NodeFilters } from '../components/node-filters.tsx';
+import { columns, NodeTable } from '../components/node-table.tsx';
 import {
   type OnAction,
   operationLabels,
@@ -24,8 +24,8 @@ import {
   retirePrompt,
   rolloutPrompt,
   sizeOf,
-} from '../prompts.js';
-import { count, formatNumber } from '../text.js';
+} from '../prompts.tsx';
+import { count, formatNumber } from '../text.ts';
 
 const sortOptions = columns
   .slice(1)

@@ -1,17 +1,17 @@
 // The overview page: what needs attention, the fleet's health, progress, charts, refused nodes and the provisioner's status.
 
 import type { JSX } from 'preact';
-import type { Overview } from '../../protocol.js';
-import { Attention } from '../components/attention.js';
-import { Card, Empty, Facts, Pending } from '../components/basics.js';
-import { ChangeList } from '../components/change.js';
-import { Chart, type Series } from '../components/chart.js';
-import { Expiries, HealthByProfile, HealthSummary } from '../components/fleet-health.js';
-import { Members } from '../components/members.js';
-import type { Live } from '../live.js';
-import { href } from '../route.js';
-import { formatNumber } from '../text.js';
-import type { Theme } from '../theme.js';
+import type { Overview } from '../../protocol.ts';
+import { Attention } from '../components/attention.tsx';
+import { Card, Empty, Facts, Pending } from '../components/basics.tsx';
+import { ChangeList } from '../components/change.tsx';
+import { Chart, type Series } from '../components/chart.tsx';
+import { Expiries, HealthByProfile, HealthSummary } from '../components/fleet-health.tsx';
+import { Members } from '../components/members.tsx';
+import type { Live } from '../live.ts';
+import { href } from '../route.ts';
+import { formatNumber } from '../text.ts';
+import type { Theme } from '../theme.ts';
 
 const throughput: readonly Series[] = [
   { key: 'confirmed', label: 'Confirmed/s', state: 'confirmed' },

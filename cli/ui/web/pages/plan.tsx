@@ -2,13 +2,13 @@
 
 import type { JSX } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
-import type { Overview, PlanGroup, PlanView } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Badge, Empty, NodeLink, Pending } from '../components/basics.js';
-import { NodeFilters } from '../components/node-filters.js';
-import { type OnAction, planPrompt } from '../prompts.js';
-import { href } from '../route.js';
-import { count, formatNumber } from '../text.js';
+import type { Overview, PlanGroup, PlanView } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Badge, Empty, NodeLink, Pending } from '../components/basics.tsx';
+import { NodeFilters } from '../components/node-filters.tsx';
+import { type OnAction, planPrompt } from '../prompts.tsx';
+import { href } from '../route.ts';
+import { count, formatNumber } from '../text.ts';
 
 interface PlanPageProps {
   readonly query: URLSearchParams;

@@ -1,11 +1,11 @@
 // The services page: the provisioner, its cluster and its dependencies. The banners above it give the remedies.
 
 import type { JSX } from 'preact';
-import type { Member, ServiceRow, Services } from '../../protocol.js';
-import { apiUrl, useResource } from '../api.js';
-import { Badge, Card, Facts, Pending } from '../components/basics.js';
-import { Members } from '../components/members.js';
-import { type OnAction, testWebhookPrompt } from '../prompts.js';
+import type { Member, ServiceRow, Services } from '../../protocol.ts';
+import { apiUrl, useResource } from '../api.ts';
+import { Badge, Card, Facts, Pending } from '../components/basics.tsx';
+import { Members } from '../components/members.tsx';
+import { type OnAction, testWebhookPrompt } from '../prompts.tsx';
 
 interface ServicesPageProps {
   readonly members: readonly Member[];

@@ -2,9 +2,9 @@
 
 import { type JSX, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { signIn } from '../api.js';
-import { asSentence } from '../text.js';
-import { useTheme } from '../theme.js';
+import { signIn } from '../api.ts';
+import { asSentence } from '../text.ts';
+import { useTheme } from '../theme.ts';
 
 function SignIn(): JSX.Element {
   useTheme();

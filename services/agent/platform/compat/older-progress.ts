@@ -9,11 +9,11 @@ import {
   owns,
   type Service,
   stopHookOf,
-} from '../../../../shared/agent/services/change.js';
-import type { Result, StepRecord } from '../../../../shared/agent/services/step.js';
-import { describeFiles } from '../describe-files.js';
-import type { HookRun, Journal, OlderProgress, Transaction } from '../journal.js';
-import { machineStart, ProgressFile } from '../progress-file.js';
+} from '../../../../shared/agent/services/change.ts';
+import type { Result, StepRecord } from '../../../../shared/agent/services/step.ts';
+import { describeFiles } from '../describe-files.ts';
+import type { HookRun, Journal, OlderProgress, Transaction } from '../journal.ts';
+import { machineStart, ProgressFile } from '../progress-file.ts';
 
 type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
 

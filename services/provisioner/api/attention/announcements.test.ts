@@ -1,34 +1,34 @@
 // Tests that each cause under "Needs attention" is announced once, and ends once.
 
 import { describe, expect, test } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
 import {
   type AttentionCause,
   findAttention,
   type SiteReport,
-} from '../../../../shared/attention/attention.js';
-import type { FaultKind } from '../../../../shared/attention/faults.js';
-import { ListChangesResponse } from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { FindingGroup } from '../../../../shared/gen/slipway/provisioner/v1/findings.js';
-import { GetFleetHealthResponse } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { ListPendingMachinesResponse } from '../../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { GetStatusResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
+} from '../../../../shared/attention/attention.ts';
+import type { FaultKind } from '../../../../shared/attention/faults.ts';
+import { ListChangesResponse } from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { FindingGroup } from '../../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import { GetFleetHealthResponse } from '../../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { ListPendingMachinesResponse } from '../../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { GetStatusResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   ListRolloutsResponse,
   RolloutOperation,
-} from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import {
   ListWebhooksResponse,
   WebhookState,
-} from '../../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import type { SiteProblem } from '../../model/problem.js';
-import { type FindingCode, findingCodes, rules } from '../../monitoring/diagnosis/rules.js';
-import { viewIntervalMs } from '../../monitoring/problems/fleet-announcer.js';
-import { problemKinds } from '../../monitoring/problems/kinds.js';
-import { SiteAnnouncer } from '../../monitoring/problems/site-announcer.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { toSiteAttention } from './convert-attention.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import { type FindingCode, findingCodes, rules } from '../../monitoring/diagnosis/rules.ts';
+import { viewIntervalMs } from '../../monitoring/problems/fleet-announcer.ts';
+import { problemKinds } from '../../monitoring/problems/kinds.ts';
+import { SiteAnnouncer } from '../../monitoring/problems/site-announcer.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { toSiteAttention } from './convert-attention.ts';
 
 interface Site {
   readonly status?: Parameters<typeof GetStatusResponse.fromPartial>[0];

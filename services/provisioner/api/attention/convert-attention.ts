@@ -1,12 +1,12 @@
 // Converts the causes that need an operator to the problems that announce them. These reach chat rooms, so they have
 // only fixed text, codes, IDs and names: no hook's output, no error message and no title of a change.
 
-import { findAttention, type SiteReport } from '../../../../shared/attention/attention.js';
-import type { FaultKind } from '../../../../shared/attention/faults.js';
-import type { ServiceCause } from '../../../../shared/attention/service-causes.js';
-import type { SiteAttention, UnlistedFault } from '../../model/attention.js';
-import { problemKey, type SiteProblem } from '../../model/problem.js';
-import { toFleetView } from './convert-fleet.js';
+import { findAttention, type SiteReport } from '../../../../shared/attention/attention.ts';
+import type { FaultKind } from '../../../../shared/attention/faults.ts';
+import type { ServiceCause } from '../../../../shared/attention/service-causes.ts';
+import type { SiteAttention, UnlistedFault } from '../../model/attention.ts';
+import { problemKey, type SiteProblem } from '../../model/problem.ts';
+import { toFleetView } from './convert-fleet.ts';
 
 const seeStatus = '`slipway status` has the cause and the next step.';
 

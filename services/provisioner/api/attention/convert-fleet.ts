@@ -1,19 +1,19 @@
 // Converts the causes about nodes, machines and changes to the problems that announce them.
 
-import type { AttentionCause, NodesCause, SiteReport } from '../../../../shared/attention/attention.js';
-import { type ChangeCause, needsOperator, sharesCause } from '../../../../shared/attention/change-causes.js';
-import { examples } from '../../../../shared/attention/examples.js';
-import type { Change } from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import type { FindingGroup } from '../../../../shared/gen/slipway/provisioner/v1/findings.js';
-import type { Rollout } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { findCause } from '../../../../shared/model/causes.js';
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { counted } from '../../../../shared/text.js';
-import type { FleetCause, FleetView } from '../../model/attention.js';
-import { problemKey } from '../../model/problem.js';
-import type { FindingCode } from '../../monitoring/diagnosis/rules.js';
-import { sumByKey } from '../../monitoring/selection/tally.js';
+import type { AttentionCause, NodesCause, SiteReport } from '../../../../shared/attention/attention.ts';
+import { type ChangeCause, needsOperator, sharesCause } from '../../../../shared/attention/change-causes.ts';
+import { examples } from '../../../../shared/attention/examples.ts';
+import type { Change } from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import type { FindingGroup } from '../../../../shared/gen/slipway/provisioner/v1/findings.ts';
+import type { Rollout } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { findCause } from '../../../../shared/model/causes.ts';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { counted } from '../../../../shared/text.ts';
+import type { FleetCause, FleetView } from '../../model/attention.ts';
+import { problemKey } from '../../model/problem.ts';
+import type { FindingCode } from '../../monitoring/diagnosis/rules.ts';
+import { sumByKey } from '../../monitoring/selection/tally.ts';
 
 /** The listed problem NODE_CREDENTIALS announces these findings. */
 const credentialFindings: readonly string[] = [

@@ -1,14 +1,14 @@
 // Makes the calls of `slipway status` to this provisioner's own API, so that both see the same site.
 
-import type { SiteReport } from '../../../../shared/attention/attention.js';
-import { ChangeServiceService } from '../../../../shared/gen/slipway/provisioner/v1/changes.js';
-import { FleetServiceService } from '../../../../shared/gen/slipway/provisioner/v1/fleet.js';
-import { IdentityServiceService } from '../../../../shared/gen/slipway/provisioner/v1/identity.js';
-import { ProvisionerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.js';
-import { WebhookServiceService } from '../../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import type { ServedService } from '../../../../shared/grpc/server/server.js';
-import { callOwnApi } from '../cluster/local-method.js';
+import type { SiteReport } from '../../../../shared/attention/attention.ts';
+import { ChangeServiceService } from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { FleetServiceService } from '../../../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { IdentityServiceService } from '../../../../shared/gen/slipway/provisioner/v1/identity.ts';
+import { ProvisionerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RolloutServiceService } from '../../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
+import { WebhookServiceService } from '../../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import type { ServedService } from '../../../../shared/grpc/server/server.ts';
+import { callOwnApi } from '../cluster/local-method.ts';
 
 /**
  * Returns a report that lacks each list of the fleet whose call has failed. The handlers log their failures.

@@ -1,14 +1,14 @@
 // Makes this member's services answer for the whole cluster, according to the table in ../rpcs.ts.
 
 import type { handleUnaryCall } from '@grpc/grpc-js';
-import { unary } from '../../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../../shared/grpc/server/server.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { OperatorPause } from '../../cycle/queue/pause.js';
-import { type Route, rpcs } from '../rpcs.js';
-import { listClusterHosts } from './cluster-hosts.js';
-import { getClusterStatus } from './cluster-status.js';
-import type { LocalMethod } from './local-method.js';
+import { unary } from '../../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../../shared/grpc/server/server.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { OperatorPause } from '../../cycle/queue/pause.ts';
+import { type Route, rpcs } from '../rpcs.ts';
+import { listClusterHosts } from './cluster-hosts.ts';
+import { getClusterStatus } from './cluster-status.ts';
+import type { LocalMethod } from './local-method.ts';
 import {
   changeClusterPause,
   listClusterAuthorities,
@@ -18,10 +18,10 @@ import {
   listClusterWebhooks,
   pauseFollower,
   revokeInCluster,
-} from './merged-calls.js';
-import { callOwner } from './owner-call.js';
-import { type PeerParts, peerService } from './peer-service.js';
-import { type Cluster, RoutedCall } from './routed-call.js';
+} from './merged-calls.ts';
+import { callOwner } from './owner-call.ts';
+import { type PeerParts, peerService } from './peer-service.ts';
+import { type Cluster, RoutedCall } from './routed-call.ts';
 
 const mergers = {
   STATUS: getClusterStatus,

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { Host } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { decodePageToken } from '../../../../shared/grpc/pages.js';
-import { mergePages } from './cluster-hosts.js';
+import { Host } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { decodePageToken } from '../../../../shared/grpc/pages.ts';
+import { mergePages } from './cluster-hosts.ts';
 
 it("pages through all members' hosts once and in order, even if members return short pages", async () => {
   const member = fc.record({

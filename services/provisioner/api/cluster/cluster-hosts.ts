@@ -5,11 +5,11 @@ import {
   Host,
   type ListHostsRequest,
   type ListHostsResponse,
-} from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { countFitting, encodePageToken, pageSizeOf } from '../../../../shared/grpc/pages.js';
-import { PeerError } from './peers.js';
-import { livePeers, type RoutedCall } from './routed-call.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { countFitting, encodePageToken, pageSizeOf } from '../../../../shared/grpc/pages.ts';
+import { PeerError } from './peers.ts';
+import { livePeers, type RoutedCall } from './routed-call.ts';
 
 /** @throws RpcError UNAVAILABLE with the reason MEMBER_UNREACHABLE, instead of returning an incomplete list */
 export async function listClusterHosts(call: RoutedCall<ListHostsResponse>): Promise<ListHostsResponse> {

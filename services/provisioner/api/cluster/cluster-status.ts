@@ -1,18 +1,18 @@
 // GetStatus for a cluster: adds up the statuses of all members, and lists the members.
 
-import { MemberState, type MemberStatus } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import type { SiteProblem } from '../../../../shared/gen/slipway/provisioner/v1/problems.js';
+import { MemberState, type MemberStatus } from '../../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import type { SiteProblem } from '../../../../shared/gen/slipway/provisioner/v1/problems.ts';
 import type {
   GetStatusResponse,
   OutcomeCount,
-} from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { fromDuration, optionalTimestamp, toTimestamp } from '../../../../shared/grpc/time.js';
-import type { Member } from '../../model/member.js';
-import { partitionCount } from '../../model/partition.js';
-import { bySeverity, problemKey } from '../../model/problem.js';
-import { PeerError, whyMemberFailed } from './peers.js';
-import { memberTimeoutMs, type RoutedCall } from './routed-call.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { fromDuration, optionalTimestamp, toTimestamp } from '../../../../shared/grpc/time.ts';
+import type { Member } from '../../model/member.ts';
+import { partitionCount } from '../../model/partition.ts';
+import { bySeverity, problemKey } from '../../model/problem.ts';
+import { PeerError, whyMemberFailed } from './peers.ts';
+import { memberTimeoutMs, type RoutedCall } from './routed-call.ts';
 
 /** A member that does not answer is listed with its error, and is left out of the totals. */
 export async function getClusterStatus(call: RoutedCall<GetStatusResponse>): Promise<GetStatusResponse> {

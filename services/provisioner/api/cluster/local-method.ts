@@ -7,10 +7,10 @@ import {
   type ServerUnaryCall,
   type StatusObject,
 } from '@grpc/grpc-js';
-import { fromStatus } from '../../../../shared/grpc/errors.js';
-import type { ServedCall } from '../../../../shared/grpc/server/context.js';
-import type { ServedService } from '../../../../shared/grpc/server/server.js';
-import type { Route } from '../rpcs.js';
+import { fromStatus } from '../../../../shared/grpc/errors.ts';
+import type { ServedCall } from '../../../../shared/grpc/server/context.ts';
+import type { ServedService } from '../../../../shared/grpc/server/server.ts';
+import type { Route } from '../rpcs.ts';
 
 /** An RPC that members forward to each other. */
 export interface LocalMethod {

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { listClusterPending } from './merged-calls.js';
-import { PeerError } from './peers.js';
+import { listClusterPending } from './merged-calls.ts';
+import { PeerError } from './peers.ts';
 
 test('names a member that does not answer once', async () => {
   const member = { name: 'm1', address: 'h:1', instance: 'other' };

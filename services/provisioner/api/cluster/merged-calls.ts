@@ -1,34 +1,34 @@
 // Answers the simple calls that concern every member of a cluster, by asking each and merging the responses.
 
-import { messageOf } from '../../../../shared/errors.js';
+import { messageOf } from '../../../../shared/errors.ts';
 import {
   type ListServiceAuthoritiesResponse,
   ServiceAuthorities,
   ServiceReportState,
-} from '../../../../shared/gen/slipway/provisioner/v1/authorities.js';
-import type { ListPendingMachinesResponse } from '../../../../shared/gen/slipway/provisioner/v1/identity.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/authorities.ts';
+import type { ListPendingMachinesResponse } from '../../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import type {
   ListNodeProblemsRequest,
   ListNodeProblemsResponse,
-} from '../../../../shared/gen/slipway/provisioner/v1/inspection.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/inspection.ts';
 import type {
   ListOperatorsResponse,
   OperatorCertificate,
-} from '../../../../shared/gen/slipway/provisioner/v1/operators.js';
-import type { PauseResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import type { ListWebhooksResponse } from '../../../../shared/gen/slipway/provisioner/v1/webhooks.js';
-import { unary } from '../../../../shared/grpc/server/handler.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { webhookPrefix } from '../../cluster/peer-settings.js';
-import type { OperatorPause } from '../../cycle/queue/pause.js';
-import type { RevocationReach } from '../../cycle/sightings/sightings.js';
-import type { Member } from '../../model/member.js';
-import { toPauseStatus } from '../convert-pause.js';
-import { mergePending } from '../identity-service.js';
-import { mergeProblems } from '../inspection-service.js';
-import type { LocalMethod } from './local-method.js';
-import { isUnknownRpc, whyMemberFailed } from './peers.js';
-import { livePeers, memberTimeoutMs, type RoutedCall } from './routed-call.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/operators.ts';
+import type { PauseResponse } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import type { ListWebhooksResponse } from '../../../../shared/gen/slipway/provisioner/v1/webhooks.ts';
+import { unary } from '../../../../shared/grpc/server/handler.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import { webhookPrefix } from '../../cluster/peer-settings.ts';
+import type { OperatorPause } from '../../cycle/queue/pause.ts';
+import type { RevocationReach } from '../../cycle/sightings/sightings.ts';
+import type { Member } from '../../model/member.ts';
+import { toPauseStatus } from '../convert-pause.ts';
+import { mergePending } from '../identity-service.ts';
+import { mergeProblems } from '../inspection-service.ts';
+import type { LocalMethod } from './local-method.ts';
+import { isUnknownRpc, whyMemberFailed } from './peers.ts';
+import { livePeers, memberTimeoutMs, type RoutedCall } from './routed-call.ts';
 
 export async function listClusterPending(
   call: RoutedCall<ListPendingMachinesResponse>,

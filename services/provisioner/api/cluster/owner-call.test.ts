@@ -1,9 +1,9 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
-import { callOwner } from './owner-call.js';
-import { PeerError } from './peers.js';
-import type { RoutedCall } from './routed-call.js';
+import { invalidField, RpcError } from '../../../../shared/grpc/errors.ts';
+import { callOwner } from './owner-call.ts';
+import { PeerError } from './peers.ts';
+import type { RoutedCall } from './routed-call.ts';
 
 test.each([
   ['this release', new RpcError(status.UNIMPLEMENTED, 'unknown')],

@@ -1,13 +1,13 @@
 // Executes a call about one host or webhook on the member that owns it.
 
 import { status } from '@grpc/grpc-js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { partitionOf } from '../../model/partition.js';
-import { webhookNamePattern } from '../../model/webhook.js';
-import { identityArgument } from '../arguments.js';
-import type { Route } from '../rpcs.js';
-import { isUnknownRpc, PeerError } from './peers.js';
-import type { Cluster, RoutedCall } from './routed-call.js';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { partitionOf } from '../../model/partition.ts';
+import { webhookNamePattern } from '../../model/webhook.ts';
+import { identityArgument } from '../arguments.ts';
+import type { Route } from '../rpcs.ts';
+import { isUnknownRpc, PeerError } from './peers.ts';
+import type { Cluster, RoutedCall } from './routed-call.ts';
 
 type OwnerRoute = Extract<Route<unknown>, { to: 'OWNER' }>;
 

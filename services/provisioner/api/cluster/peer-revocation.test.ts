@@ -1,13 +1,13 @@
 import { status } from '@grpc/grpc-js';
 import { expect, it } from 'vitest';
-import { PeerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { ProvisionerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.js';
-import { unary } from '../../../../shared/grpc/server/handler.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
-import { callOwnApi, type LocalMethod } from './local-method.js';
-import { peerService } from './peer-service.js';
-import type { Cluster } from './routed-call.js';
+import { PeerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { ProvisionerServiceService } from '../../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { unary } from '../../../../shared/grpc/server/handler.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
+import { callOwnApi, type LocalMethod } from './local-method.ts';
+import { peerService } from './peer-service.ts';
+import type { Cluster } from './routed-call.ts';
 
 it.each([
   ['PAUSE', 'aa', status.UNAUTHENTICATED],

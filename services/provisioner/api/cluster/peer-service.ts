@@ -11,27 +11,27 @@ import {
   PeerServiceService,
   type PlanShareRequest,
   type SurveyNodesRequest,
-} from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { invalidField, RpcError } from '../../../../shared/grpc/errors.js';
-import { certificateRevoked } from '../../../../shared/grpc/server/certificate-authenticator.js';
-import { unary } from '../../../../shared/grpc/server/handler.js';
-import type { ServedService } from '../../../../shared/grpc/server/server.js';
-import { encodeDetails } from '../../../../shared/grpc/status-details.js';
-import { secretNamePattern } from '../../../../shared/model/secret-name.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { clip } from '../../../../shared/text.js';
-import type { NodeSelector } from '../../monitoring/selection/selector.js';
-import type { Planner } from '../../updates/plan/planner.js';
-import type { Publisher } from '../../updates/revisions/publisher.js';
-import { publishingOff, withRevisionErrors } from '../revision-service.js';
-import { served } from '../rpcs.js';
-import { type Carrier, callLocally, type LocalMethod } from './local-method.js';
-import { isExecutableHere, keyOf } from './owner-call.js';
-import { parseShareRequest } from './plan-peers.js';
-import type { Cluster } from './routed-call.js';
-import { parseQuery } from './surveys.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { invalidField, RpcError } from '../../../../shared/grpc/errors.ts';
+import { certificateRevoked } from '../../../../shared/grpc/server/certificate-authenticator.ts';
+import { unary } from '../../../../shared/grpc/server/handler.ts';
+import type { ServedService } from '../../../../shared/grpc/server/server.ts';
+import { encodeDetails } from '../../../../shared/grpc/status-details.ts';
+import { secretNamePattern } from '../../../../shared/model/secret-name.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { clip } from '../../../../shared/text.ts';
+import type { NodeSelector } from '../../monitoring/selection/selector.ts';
+import type { Planner } from '../../updates/plan/planner.ts';
+import type { Publisher } from '../../updates/revisions/publisher.ts';
+import { publishingOff, withRevisionErrors } from '../revision-service.ts';
+import { served } from '../rpcs.ts';
+import { type Carrier, callLocally, type LocalMethod } from './local-method.ts';
+import { isExecutableHere, keyOf } from './owner-call.ts';
+import { parseShareRequest } from './plan-peers.ts';
+import type { Cluster } from './routed-call.ts';
+import { parseQuery } from './surveys.ts';
 
 /** The components that work on this member's nodes for the others. */
 export interface PeerParts {

@@ -1,21 +1,21 @@
 // Calls the other members of the cluster.
 
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
-import { messageOf } from '../../../../shared/errors.js';
+import { messageOf } from '../../../../shared/errors.ts';
 import {
   type ForwardResponse,
   PeerServiceClient,
-} from '../../../../shared/gen/slipway/provisioner/v1/cluster.js';
-import { callUnary } from '../../../../shared/grpc/client/call.js';
-import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { decodeDetails } from '../../../../shared/grpc/status-details.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { ForwardResult } from '../../cluster/metrics.js';
-import type { SettingDigests } from '../../cluster/peer-settings.js';
-import type { Member } from '../../model/member.js';
-import { rejectsPath } from './compat/unknown-path.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/cluster.ts';
+import { callUnary } from '../../../../shared/grpc/client/call.ts';
+import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { decodeDetails } from '../../../../shared/grpc/status-details.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { ForwardResult } from '../../cluster/metrics.ts';
+import type { SettingDigests } from '../../cluster/peer-settings.ts';
+import type { Member } from '../../model/member.ts';
+import { rejectsPath } from './compat/unknown-path.ts';
 
 /** A member did not execute a call, or its response was lost. */
 export class PeerError extends Error {

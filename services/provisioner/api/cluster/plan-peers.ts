@@ -2,16 +2,16 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { Bundle } from '../../content/profiles/bundle.js';
-import type { PlanPeers, Share, ShareRequest } from '../../updates/plan/shares.js';
-import type { Peers } from './peers.js';
-import { livePeers } from './routed-call.js';
-import { SlowMembers } from './slow-members.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { RevisionFiles } from '../../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { Bundle } from '../../content/profiles/bundle.ts';
+import type { PlanPeers, Share, ShareRequest } from '../../updates/plan/shares.ts';
+import type { Peers } from './peers.ts';
+import { livePeers } from './routed-call.ts';
+import { SlowMembers } from './slow-members.ts';
 
 /** It rejects the options of a later release. */
 const requestSchema = z.strictObject({

@@ -2,17 +2,17 @@
 
 import { X509Certificate } from 'node:crypto';
 import type { ServerUnaryCall } from '@grpc/grpc-js';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { CallContext } from '../../../../shared/grpc/server/handler.js';
-import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
-import { keySha256 } from '../../../../shared/trust/ca-pin.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { PeerSettings, SettingDigests } from '../../cluster/peer-settings.js';
-import type { WebhookOwners } from '../../cluster/webhook-owners.js';
-import type { Member } from '../../model/member.js';
-import { callerOf } from '../control-status.js';
-import { callLocally, type LocalMethod } from './local-method.js';
-import type { Peers } from './peers.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
+import type { CallContext } from '../../../../shared/grpc/server/handler.ts';
+import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
+import { keySha256 } from '../../../../shared/trust/ca-pin.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { PeerSettings, SettingDigests } from '../../cluster/peer-settings.ts';
+import type { WebhookOwners } from '../../cluster/webhook-owners.ts';
+import type { Member } from '../../model/member.ts';
+import { callerOf } from '../control-status.ts';
+import { callLocally, type LocalMethod } from './local-method.ts';
+import type { Peers } from './peers.ts';
 
 export interface Cluster {
   readonly membership: Membership;

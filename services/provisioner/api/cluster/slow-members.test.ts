@@ -1,12 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { Query } from '../../monitoring/selection/own-nodes.js';
-import { ClusterPlanPeers } from './plan-peers.js';
-import { peerSurveyor } from './surveys.js';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { Query } from '../../monitoring/selection/own-nodes.ts';
+import { ClusterPlanPeers } from './plan-peers.ts';
+import { peerSurveyor } from './surveys.ts';
 
 const [self, other] = ['a', 'b'].map((name) => ({ name, instance: name, state: 'ACTIVE' }));
 const membership = { self, view: { members: [self, other] }, ownerOf: () => other } as unknown as Membership;

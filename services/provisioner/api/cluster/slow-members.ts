@@ -1,9 +1,9 @@
 // Remembers the members whose calls have timed out, so that one that hangs does not delay every page of a list.
 
 import { status } from '@grpc/grpc-js';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { TtlCache } from '../../../../shared/async/ttl-cache.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { TtlCache } from '../../../../shared/async/ttl-cache.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
 
 export class SlowMembers {
   readonly #names: TtlCache<string, true>;

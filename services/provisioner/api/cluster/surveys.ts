@@ -2,18 +2,18 @@
 
 import { status } from '@grpc/grpc-js';
 import * as z from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { Membership } from '../../cluster/membership.js';
-import { sortKeys } from '../../model/node-order.js';
-import type { NodeSelection } from '../../model/node-selection.js';
-import type { SurveyPeers } from '../../monitoring/selection/coverage.js';
-import type { Query, Survey } from '../../monitoring/selection/own-nodes.js';
-import type { Peers } from './peers.js';
-import { livePeers } from './routed-call.js';
-import { SlowMembers } from './slow-members.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import { sortKeys } from '../../model/node-order.ts';
+import type { NodeSelection } from '../../model/node-selection.ts';
+import type { SurveyPeers } from '../../monitoring/selection/coverage.ts';
+import type { Query, Survey } from '../../monitoring/selection/own-nodes.ts';
+import type { Peers } from './peers.ts';
+import { livePeers } from './routed-call.ts';
+import { SlowMembers } from './slow-members.ts';
 
 /** The deadline for a member that has recently timed out. It can still answer once it has recovered. */
 const slowMemberTimeoutMs = 200;

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isUpdateById } from './older-update-by-id.js';
+import { isUpdateById } from './older-update-by-id.ts';
 
 const byId = { operation: 'UPDATE', identities: ['a'], fingerprints: ['f'], force: false, followFacts: true };
 

@@ -1,15 +1,15 @@
 import { X509Certificate } from 'node:crypto';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { defaultRolePatterns } from '../../../../shared/tls/roles.js';
+import { defaultRolePatterns } from '../../../../shared/tls/roles.ts';
 import {
   makeAuthority,
   makeCertificate,
   type TestCertificateOptions,
-} from '../../../../test/support/certificates.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import type { HelperReply } from '../../model/helper.js';
-import { createCertificateGuard } from './certificate-guard.js';
+} from '../../../../test/support/certificates.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import { createCertificateGuard } from './certificate-guard.ts';
 
 const ca = await makeAuthority({ name: 'site CA' });
 const own = await makeCertificate({

@@ -3,21 +3,21 @@
 
 import { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { ignoreErrors } from '../../../../shared/errors.js';
-import { memoizeLast } from '../../../../shared/memoize-last.js';
-import { parseIp } from '../../../../shared/net/addresses.js';
+import { ignoreErrors } from '../../../../shared/errors.ts';
+import { memoizeLast } from '../../../../shared/memoize-last.ts';
+import { parseIp } from '../../../../shared/net/addresses.ts';
 import {
   certificatePaths,
   containsAuthority,
   isSelfSigned,
   pemCertificates,
   tryParseCertificate,
-} from '../../../../shared/tls/certificate-chain.js';
-import { readCertificate } from '../../../../shared/tls/certificate-facts.js';
-import { compileRoles, type RolePatterns, type RolesOf } from '../../../../shared/tls/roles.js';
-import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import type { HelperReply } from '../../model/helper.js';
-import { embeddedCertificates } from './embedded-certificates.js';
+} from '../../../../shared/tls/certificate-chain.ts';
+import { readCertificate } from '../../../../shared/tls/certificate-facts.ts';
+import { compileRoles, type RolePatterns, type RolesOf } from '../../../../shared/tls/roles.ts';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import { embeddedCertificates } from './embedded-certificates.ts';
 
 /**
  * Returns why the reply must not be delivered, or undefined if it may be.

@@ -2,10 +2,10 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { setTimeout } from 'node:timers/promises';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { memoizeLast } from '../../../../shared/memoize-last.js';
-import { authorityDigest } from '../../../../shared/tls/certificate-chain.js';
-import type { Signer } from './signer.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { memoizeLast } from '../../../../shared/memoize-last.ts';
+import { authorityDigest } from '../../../../shared/tls/certificate-chain.ts';
+import type { Signer } from './signer.ts';
 
 /** A slow server must not hold up a plan or an update. */
 const maxWaitMs = 1_500;

@@ -6,23 +6,23 @@ import {
   X509Certificate,
 } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { newCsr } from '../../../../shared/agent/core/own-keys.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { issueCertificate, type NewCertificate } from '../../../../shared/trust/issue-certificate.js';
-import { formatSshKey, parseSshKey } from '../../../../shared/trust/ssh.js';
+import { newCsr } from '../../../../shared/agent/core/own-keys.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { issueCertificate, type NewCertificate } from '../../../../shared/trust/issue-certificate.ts';
+import { formatSshKey, parseSshKey } from '../../../../shared/trust/ssh.ts';
 import {
   BasicConstraintsExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
   X509Certificate as ParsedCertificate,
   X509CertificateGenerator,
-} from '../../../../shared/trust/x509.js';
-import { defaultDenyPatterns, parseDenyList } from '../csr/deny-list.js';
-import { CertificateIssuer, type IssuerOptions } from './issuer.js';
-import { LocalSigner, parseAuthority } from './local-signer.js';
-import type { Signer, SigningRequest } from './signer.js';
-import { verifyIssued } from './verify.js';
+} from '../../../../shared/trust/x509.ts';
+import { defaultDenyPatterns, parseDenyList } from '../csr/deny-list.ts';
+import { CertificateIssuer, type IssuerOptions } from './issuer.ts';
+import { LocalSigner, parseAuthority } from './local-signer.ts';
+import type { Signer, SigningRequest } from './signer.ts';
+import { verifyIssued } from './verify.ts';
 
 const [now, dayMs] = [Math.floor(Date.now() / 1000) * 1000, 86_400_000];
 const clock = { now: () => now };

@@ -2,36 +2,36 @@
 
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { FilePoller } from '../../../../shared/files/file-poller.js';
-import { memoizeLast } from '../../../../shared/memoize-last.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Credential } from '../../../../shared/model/installation.js';
-import type { NodeFile } from '../../../../shared/model/node-files.js';
-import { clip } from '../../../../shared/text.js';
-import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
-import { parseSshCertificate } from '../../../../shared/trust/ssh.js';
-import { sshFile, tlsFiles, tlsKeyFile, tlsPathsOf } from '../../model/certificate-files.js';
-import { canonicalName } from '../../model/certificate-name.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { FilePoller } from '../../../../shared/files/file-poller.ts';
+import { memoizeLast } from '../../../../shared/memoize-last.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Credential } from '../../../../shared/model/installation.ts';
+import type { NodeFile } from '../../../../shared/model/node-files.ts';
+import { clip } from '../../../../shared/text.ts';
+import { expiryOf } from '../../../../shared/tls/certificate-chain.ts';
+import { parseSshCertificate } from '../../../../shared/trust/ssh.ts';
+import { sshFile, tlsFiles, tlsKeyFile, tlsPathsOf } from '../../model/certificate-files.ts';
+import { canonicalName } from '../../model/certificate-name.ts';
 import type {
   CertificateRequest,
   IssuedCertificates,
   TlsCertificateRequest,
-} from '../../model/certificate-request.js';
-import { tlsRequestsOf } from '../../model/certificate-request.js';
-import { describeX509, type IssuedCertificate } from '../../model/issued-certificate.js';
-import type { CertificateKeys } from '../../model/node-agent.js';
-import type { Authorities } from '../../model/update-changes.js';
-import { checkCsr } from '../csr/csr.js';
-import { CsrError } from '../csr/csr-error.js';
-import type { DenyList } from '../csr/deny-list.js';
-import type { CertificateGuard } from './certificate-guard.js';
-import { isRemoteHost } from './certificate-guard.js';
-import { CurrentAuthority } from './current-authority.js';
-import { allowsUsage, nameProblem } from './path-rules.js';
-import { type Signer, SignerError } from './signer.js';
-import { signHostKey, sshFingerprintOf } from './ssh-authority.js';
-import { verifyIssued } from './verify.js';
+} from '../../model/certificate-request.ts';
+import { tlsRequestsOf } from '../../model/certificate-request.ts';
+import { describeX509, type IssuedCertificate } from '../../model/issued-certificate.ts';
+import type { CertificateKeys } from '../../model/node-agent.ts';
+import type { Authorities } from '../../model/update-changes.ts';
+import { checkCsr } from '../csr/csr.ts';
+import { CsrError } from '../csr/csr-error.ts';
+import type { DenyList } from '../csr/deny-list.ts';
+import type { CertificateGuard } from './certificate-guard.ts';
+import { isRemoteHost } from './certificate-guard.ts';
+import { CurrentAuthority } from './current-authority.ts';
+import { allowsUsage, nameProblem } from './path-rules.ts';
+import { type Signer, SignerError } from './signer.ts';
+import { signHostKey, sshFingerprintOf } from './ssh-authority.ts';
+import { verifyIssued } from './verify.ts';
 
 export interface IssuerOptions {
   /** Undefined if the site has no node CA. */

@@ -2,11 +2,11 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { authorityKeyIdOf, importSigningKey, newSerial } from '../../../../shared/trust/issue-certificate.js';
-import * as x509 from '../../../../shared/trust/x509.js';
-import { canonicalName } from '../../model/certificate-name.js';
-import { readDer } from '../csr/der.js';
-import { leafTemplate } from './leaf-template.js';
+import { authorityKeyIdOf, importSigningKey, newSerial } from '../../../../shared/trust/issue-certificate.ts';
+import * as x509 from '../../../../shared/trust/x509.ts';
+import { canonicalName } from '../../model/certificate-name.ts';
+import { readDer } from '../csr/der.ts';
+import { leafTemplate } from './leaf-template.ts';
 
 const keys = {
   RSA: generateKeyPairSync('rsa', { modulusLength: 2048 }),

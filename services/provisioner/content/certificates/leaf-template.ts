@@ -7,10 +7,10 @@ import { promisify } from 'node:util';
 import { AsnConvert, AsnSerializer, OctetString } from '@peculiar/asn1-schema';
 import * as schema from '@peculiar/asn1-x509';
 import { type AsnType, BitString, Constructed, fromBER, Integer, Sequence } from 'asn1js';
-import { authorityKeyIdOf, signingAlgorithmOf } from '../../../../shared/trust/issue-certificate.js';
-import * as x509 from '../../../../shared/trust/x509.js';
-import { oidOf, readDer, wholeBytes } from '../csr/der.js';
-import type { SigningRequest } from './signer.js';
+import { authorityKeyIdOf, signingAlgorithmOf } from '../../../../shared/trust/issue-certificate.ts';
+import * as x509 from '../../../../shared/trust/x509.ts';
+import { oidOf, readDer, wholeBytes } from '../csr/der.ts';
+import type { SigningRequest } from './signer.ts';
 
 /** The parts that differ between the certificates of one CA. */
 export interface Leaf extends Pick<SigningRequest, 'publicKeyPem' | 'names' | 'usage'> {

@@ -2,13 +2,13 @@
 
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { expiryOf, hasKeyOf, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { newSerial, signingAlgorithmOf } from '../../../../shared/trust/issue-certificate.js';
-import { leafTemplate, type SignLeaf } from './leaf-template.js';
-import { restrictsSubjects, usagesOf } from './path-rules.js';
-import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.js';
-import { datesProblem, otherRootsOf, selectChain } from './verify.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { expiryOf, hasKeyOf, parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { newSerial, signingAlgorithmOf } from '../../../../shared/trust/issue-certificate.ts';
+import { leafTemplate, type SignLeaf } from './leaf-template.ts';
+import { restrictsSubjects, usagesOf } from './path-rules.ts';
+import { clockSkewMs, type Signer, SignerError, type SigningRequest } from './signer.ts';
+import { datesProblem, otherRootsOf, selectChain } from './verify.ts';
 
 export interface LocalAuthority {
   /** The CA's certificate, then its issuers. */

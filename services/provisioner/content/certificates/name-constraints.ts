@@ -1,8 +1,8 @@
 // Parses and applies a CA's name constraints (RFC 5280, section 4.2.1.10).
 
 import ipaddr from 'ipaddr.js';
-import { Name } from '../../../../shared/trust/x509.js';
-import type { DerNode } from '../csr/der.js';
+import { Name } from '../../../../shared/trust/x509.ts';
+import type { DerNode } from '../csr/der.ts';
 
 /** The kinds have OpenSSL's labels. In a constraint, an IP value is a CIDR range. */
 export interface GeneralName {

@@ -1,23 +1,23 @@
 // Builds the certificate issuer from the settings, and reports the state of its authorities.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { ConfigError, type Problem } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { WatchedFiles } from '../../../../shared/files/watched-files.js';
-import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { caLogNames } from '../../../../shared/tls/ca-statement-file.js';
-import { expiryOf } from '../../../../shared/tls/certificate-chain.js';
-import type { CertificateSettings } from '../../model/certificate-settings.js';
-import type { Runtime } from '../../model/runtime.js';
-import { CertificateIssuer, type IssuerOptions } from './issuer.js';
-import { type LocalAuthority, LocalSigner, parseAuthority } from './local-signer.js';
-import { usagesOf } from './path-rules.js';
-import { isRejection, UnsuitableCaError } from './signer.js';
-import { parseSshAuthority } from './ssh-authority.js';
-import { VaultError } from './vault-client.js';
-import { VaultSigner } from './vault-signer.js';
-import { assertServerAuth, datesProblem } from './verify.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { ConfigError, type Problem } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { WatchedFiles } from '../../../../shared/files/watched-files.ts';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import { caLogNames } from '../../../../shared/tls/ca-statement-file.ts';
+import { expiryOf } from '../../../../shared/tls/certificate-chain.ts';
+import type { CertificateSettings } from '../../model/certificate-settings.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { CertificateIssuer, type IssuerOptions } from './issuer.ts';
+import { type LocalAuthority, LocalSigner, parseAuthority } from './local-signer.ts';
+import { usagesOf } from './path-rules.ts';
+import { isRejection, UnsuitableCaError } from './signer.ts';
+import { parseSshAuthority } from './ssh-authority.ts';
+import { VaultError } from './vault-client.ts';
+import { VaultSigner } from './vault-signer.ts';
+import { assertServerAuth, datesProblem } from './verify.ts';
 
 const probeIntervalMs = 15_000;
 

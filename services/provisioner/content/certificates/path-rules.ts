@@ -4,17 +4,17 @@
 import type { KeyObject, X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
 import { LRUCache } from 'lru-cache';
-import { messageOf } from '../../../../shared/errors.js';
-import { supportedKeys } from '../../../../shared/trust/issue-certificate.js';
-import * as x509 from '../../../../shared/trust/x509.js';
-import { readDer } from '../csr/der.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { supportedKeys } from '../../../../shared/trust/issue-certificate.ts';
+import * as x509 from '../../../../shared/trust/x509.ts';
+import { readDer } from '../csr/der.ts';
 import {
   type GeneralName,
   type NameConstraints,
   parseGeneralName,
   parseNameConstraints,
   violatedConstraint,
-} from './name-constraints.js';
+} from './name-constraints.ts';
 
 type Path = readonly X509Certificate[];
 

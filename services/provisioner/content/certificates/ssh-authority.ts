@@ -1,17 +1,17 @@
 // Signs OpenSSH host certificates with an Ed25519 key. The format is in OpenSSH's PROTOCOL.certkeys.
 
 import { type KeyObject, randomBytes, sign } from 'node:crypto';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { ed25519KeyFromSeed, rawPublicKey } from '../../../../shared/trust/raw-keys.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { ed25519KeyFromSeed, rawPublicKey } from '../../../../shared/trust/raw-keys.ts';
 import {
   formatSshKey,
   type SshPublicKey,
   splitSshStrings,
   sshFingerprint,
   sshStrings,
-} from '../../../../shared/trust/ssh.js';
-import { parsePrivateKey } from './local-signer.js';
-import { clockSkewMs } from './signer.js';
+} from '../../../../shared/trust/ssh.ts';
+import { parsePrivateKey } from './local-signer.ts';
+import { clockSkewMs } from './signer.ts';
 
 const keyType = 'ssh-ed25519';
 const hostCertificate = Buffer.of(0, 0, 0, 2);

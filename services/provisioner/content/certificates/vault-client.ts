@@ -2,13 +2,13 @@
 
 import type { X509Certificate } from 'node:crypto';
 import * as z from 'zod';
-import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
-import { requestWithin } from '../../../../shared/http/request.js';
-import { clip } from '../../../../shared/text.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import type { VaultSettings } from '../../model/certificate-settings.js';
-import { SignerError } from './signer.js';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.ts';
+import { requestWithin } from '../../../../shared/http/request.ts';
+import { clip } from '../../../../shared/text.ts';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import type { VaultSettings } from '../../model/certificate-settings.ts';
+import { SignerError } from './signer.ts';
 
 /** A reply from Vault or OpenBao. @limit credentials The request fails. */
 const maxReplyBytes = 256 * 1024;

@@ -2,14 +2,14 @@
 
 import type { X509Certificate } from 'node:crypto';
 import { isIP } from 'node:net';
-import { newCsr } from '../../../../shared/agent/core/own-keys.js';
-import { type Clock, systemClock } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { containsAuthority, expiryOf } from '../../../../shared/tls/certificate-chain.js';
-import type { VaultSettings } from '../../model/certificate-settings.js';
-import { isRejection, minRemainingMs, type Signer, SignerError, type SigningRequest } from './signer.js';
-import { VaultClient, VaultError } from './vault-client.js';
-import { assertServerAuth, datesProblem, otherRootsOf, selectChain } from './verify.js';
+import { newCsr } from '../../../../shared/agent/core/own-keys.ts';
+import { type Clock, systemClock } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { containsAuthority, expiryOf } from '../../../../shared/tls/certificate-chain.ts';
+import type { VaultSettings } from '../../model/certificate-settings.ts';
+import { isRejection, minRemainingMs, type Signer, SignerError, type SigningRequest } from './signer.ts';
+import { VaultClient, VaultError } from './vault-client.ts';
+import { assertServerAuth, datesProblem, otherRootsOf, selectChain } from './verify.ts';
 
 type Certificates = readonly X509Certificate[];
 

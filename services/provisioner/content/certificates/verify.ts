@@ -10,21 +10,21 @@ import {
   hasKeyOf,
   isSelfSigned,
   latestFirst,
-} from '../../../../shared/tls/certificate-chain.js';
-import { isSameKey } from '../../../../shared/trust/same-key.js';
+} from '../../../../shared/tls/certificate-chain.ts';
+import { isSameKey } from '../../../../shared/trust/same-key.ts';
 import {
   BasicConstraintsExtension,
   X509Certificate as ParsedCertificate,
-} from '../../../../shared/trust/x509.js';
-import { canonicalName } from '../../model/certificate-name.js';
-import { allowsUsage, leafProblem, oneLine, pathProblem, usagesOf } from './path-rules.js';
+} from '../../../../shared/trust/x509.ts';
+import { canonicalName } from '../../model/certificate-name.ts';
+import { allowsUsage, leafProblem, oneLine, pathProblem, usagesOf } from './path-rules.ts';
 import {
   clockSkewMs,
   minRemainingMs,
   SignerError,
   type SigningRequest,
   UnsuitableCaError,
-} from './signer.js';
+} from './signer.ts';
 
 type Certificates = readonly X509Certificate[];
 

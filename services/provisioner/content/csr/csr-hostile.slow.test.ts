@@ -9,11 +9,11 @@ import {
   makeCsr,
   makeCsrDer,
   toPem,
-} from '../../../../test/support/csr-maker.js';
-import { der, sequence, set } from '../../../../test/support/der.js';
-import { checkCsr } from './csr.js';
-import { CsrError } from './csr-error.js';
-import { defaultDenyPatterns, parseDenyList } from './deny-list.js';
+} from '../../../../test/support/csr-maker.ts';
+import { der, sequence, set } from '../../../../test/support/der.ts';
+import { checkCsr } from './csr.ts';
+import { CsrError } from './csr-error.ts';
+import { defaultDenyPatterns, parseDenyList } from './deny-list.ts';
 
 const identity = 'n1.example.net';
 const denyList = parseDenyList(defaultDenyPatterns);

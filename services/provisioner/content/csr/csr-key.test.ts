@@ -1,9 +1,9 @@
 import { generateKeyPairSync } from 'node:crypto';
 import { describe, expect, test } from 'vitest';
-import { type CsrOptions, faultIn, makeCsr } from '../../../../test/support/csr-maker.js';
-import { bitString, der, oid, sequence } from '../../../../test/support/der.js';
-import { checkCsr } from './csr.js';
-import { parseDenyList } from './deny-list.js';
+import { type CsrOptions, faultIn, makeCsr } from '../../../../test/support/csr-maker.ts';
+import { bitString, der, oid, sequence } from '../../../../test/support/der.ts';
+import { checkCsr } from './csr.ts';
+import { parseDenyList } from './deny-list.ts';
 
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);

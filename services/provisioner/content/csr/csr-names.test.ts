@@ -8,10 +8,10 @@ import {
   extensionRequest,
   faultIn,
   makeCsr,
-} from '../../../../test/support/csr-maker.js';
-import { der, oid, sequence, set } from '../../../../test/support/der.js';
-import { checkCsr } from './csr.js';
-import { parseDenyList } from './deny-list.js';
+} from '../../../../test/support/csr-maker.ts';
+import { der, oid, sequence, set } from '../../../../test/support/der.ts';
+import { checkCsr } from './csr.ts';
+import { parseDenyList } from './deny-list.ts';
 
 const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);

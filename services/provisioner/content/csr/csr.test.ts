@@ -1,10 +1,10 @@
 import { createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, test } from 'vitest';
-import { type CsrOptions, faultIn, makeCsr, makeCsrDer, toPem } from '../../../../test/support/csr-maker.js';
-import { der, oid, sequence, set } from '../../../../test/support/der.js';
-import { type AcceptedCsr, checkCsr } from './csr.js';
-import { defaultDenyPatterns, parseDenyList } from './deny-list.js';
+import { type CsrOptions, faultIn, makeCsr, makeCsrDer, toPem } from '../../../../test/support/csr-maker.ts';
+import { der, oid, sequence, set } from '../../../../test/support/der.ts';
+import { type AcceptedCsr, checkCsr } from './csr.ts';
+import { defaultDenyPatterns, parseDenyList } from './deny-list.ts';
 
 const identity = 'n1.example.net';
 const denyList = parseDenyList(defaultDenyPatterns);

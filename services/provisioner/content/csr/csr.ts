@@ -1,16 +1,16 @@
 // Validates a node's certificate signing request (CSR) before it is passed to the helper.
 
 import type { KeyObject } from 'node:crypto';
-import { matchesNamePattern, namePatternProblem } from '../../../../shared/model/name-pattern.js';
-import { quote } from '../../../../shared/text.js';
-import { CsrError } from './csr-error.js';
-import type { DenyList } from './deny-list.js';
-import { checkExtensions } from './extensions.js';
-import { readKey } from './key.js';
-import { pemContent } from './pem.js';
-import { checkSignature } from './signature.js';
-import { asMalformed, readRequest } from './structure.js';
-import { checkCommonName } from './subject.js';
+import { matchesNamePattern, namePatternProblem } from '../../../../shared/model/name-pattern.ts';
+import { quote } from '../../../../shared/text.ts';
+import { CsrError } from './csr-error.ts';
+import type { DenyList } from './deny-list.ts';
+import { checkExtensions } from './extensions.ts';
+import { readKey } from './key.ts';
+import { pemContent } from './pem.ts';
+import { checkSignature } from './signature.ts';
+import { asMalformed, readRequest } from './structure.ts';
+import { checkCommonName } from './subject.ts';
 
 // Bounds the parsing work. Real requests are far smaller.
 /** A node's CSR. @limit credentials The run fails with `CSR_INVALID`. */

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { DenyListError, defaultDenyPatterns, parseDenyList } from './deny-list.js';
+import { DenyListError, defaultDenyPatterns, parseDenyList } from './deny-list.ts';
 
 test("the defaults deny the names of Choria's own users", () => {
   const list = parseDenyList(defaultDenyPatterns);

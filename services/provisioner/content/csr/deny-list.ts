@@ -1,6 +1,6 @@
 // Compiles `cert_deny_list`: patterns for names that a certificate request must not contain.
 
-import { loadRe2 } from '../../../../shared/on-demand-libraries.js';
+import { loadRe2 } from '../../../../shared/on-demand-libraries.ts';
 
 /** The default for `cert_deny_list`. */
 export const defaultDenyPatterns: readonly string[] = [

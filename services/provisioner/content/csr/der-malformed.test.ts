@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.js';
-import { DerError, readDer } from './der.js';
-import { pemContent } from './pem.js';
+import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.ts';
+import { DerError, readDer } from './der.ts';
+import { pemContent } from './pem.ts';
 
 const folder = new URL('./testdata/', import.meta.url);
 const requests = readdirSync(folder).map((name) => pemContent(readFileSync(new URL(name, folder), 'utf8')));

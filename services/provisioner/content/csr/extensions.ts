@@ -1,16 +1,16 @@
 // Validates the extensions in a certificate request and extracts its DNS names.
 
 import { isIPv4 } from 'node:net';
-import { quote } from '../../../../shared/text.js';
+import { quote } from '../../../../shared/text.ts';
 import {
   BasicConstraintsExtension,
   ExtendedKeyUsageExtension,
   KeyUsageFlags,
   KeyUsagesExtension,
-} from '../../../../shared/trust/x509.js';
-import { CsrError } from './csr-error.js';
-import { type DerNode, expectNode, oidOf, readDer, tags } from './der.js';
-import { asMalformed, type RequestAttribute } from './structure.js';
+} from '../../../../shared/trust/x509.ts';
+import { CsrError } from './csr-error.ts';
+import { type DerNode, expectNode, oidOf, readDer, tags } from './der.ts';
+import { asMalformed, type RequestAttribute } from './structure.ts';
 
 const extensionRequestType = '1.2.840.113549.1.9.14';
 /** Rejected because OpenSSL honours this attribute and other tools ignore it. */

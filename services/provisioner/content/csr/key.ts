@@ -1,9 +1,9 @@
 // Parses the public key in a certificate request and validates its type and size.
 
 import { createPublicKey, type KeyObject } from 'node:crypto';
-import { CsrError } from './csr-error.js';
-import { type DerNode, expectNode, oidOf, readDer, tags, wholeBytes } from './der.js';
-import { asMalformed } from './structure.js';
+import { CsrError } from './csr-error.ts';
+import { type DerNode, expectNode, oidOf, readDer, tags, wholeBytes } from './der.ts';
+import { asMalformed } from './structure.ts';
 
 export interface RequestKey {
   readonly kind: 'RSA' | 'EC' | 'ED25519';

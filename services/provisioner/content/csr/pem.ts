@@ -1,7 +1,7 @@
 // Decodes the PEM block of a certificate request.
 
-import { quote } from '../../../../shared/text.js';
-import { CsrError } from './csr-error.js';
+import { quote } from '../../../../shared/text.ts';
+import { CsrError } from './csr-error.ts';
 
 /** Older OpenSSL versions, Java's keytool and Windows' certreq write the second label. */
 const labels = ['CERTIFICATE REQUEST', 'NEW CERTIFICATE REQUEST'];

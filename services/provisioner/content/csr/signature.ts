@@ -1,10 +1,10 @@
 // Verifies a certificate request's signature, which proves that the requester holds the private key.
 
 import { constants, type KeyObject, verify } from 'node:crypto';
-import { CsrError } from './csr-error.js';
-import { type DerNode, expectNode, oidOf, tags, wholeBytes } from './der.js';
-import type { RequestKey } from './key.js';
-import { asMalformed, type RequestParts } from './structure.js';
+import { CsrError } from './csr-error.ts';
+import { type DerNode, expectNode, oidOf, tags, wholeBytes } from './der.ts';
+import type { RequestKey } from './key.ts';
+import { asMalformed, type RequestParts } from './structure.ts';
 
 interface Method {
   readonly kind: RequestKey['kind'];

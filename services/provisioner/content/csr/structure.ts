@@ -1,7 +1,7 @@
 // Splits a certificate request (PKCS#10, RFC 2986) into its DER-encoded parts.
 
-import { CsrError } from './csr-error.js';
-import { DerError, type DerNode, DerTrailingError, expectNode, oidOf, readDer, tags } from './der.js';
+import { CsrError } from './csr-error.ts';
+import { DerError, type DerNode, DerTrailingError, expectNode, oidOf, readDer, tags } from './der.ts';
 
 export interface RequestParts {
   /** CertificationRequestInfo: the signed part. */

@@ -1,10 +1,10 @@
 // Validates the common name in a certificate request's subject.
 
-import { ignoreErrors } from '../../../../shared/errors.js';
-import { quote } from '../../../../shared/text.js';
-import { CsrError } from './csr-error.js';
-import { type DerNode, expectNode, oidOf, tags } from './der.js';
-import { asMalformed } from './structure.js';
+import { ignoreErrors } from '../../../../shared/errors.ts';
+import { quote } from '../../../../shared/text.ts';
+import { CsrError } from './csr-error.ts';
+import { type DerNode, expectNode, oidOf, tags } from './der.ts';
+import { asMalformed } from './structure.ts';
 
 const commonNameType = '2.5.4.3';
 

@@ -2,14 +2,14 @@ import { chmod, mkdir, mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { processUser } from '../../../../shared/files/process-user.js';
+import { processUser } from '../../../../shared/files/process-user.ts';
 import {
   CommandError,
   codeFilesOf,
   findCommandProblem,
   findStartProblem,
   parseHelperCommand,
-} from './command.js';
+} from './command.ts';
 
 let folder: string;
 

@@ -2,9 +2,9 @@
 
 import { access, constants, open, stat } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { expandHome } from '../../../../shared/files/home.js';
-import { processUser } from '../../../../shared/files/process-user.js';
-import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
+import { expandHome } from '../../../../shared/files/home.ts';
+import { processUser } from '../../../../shared/files/process-user.ts';
+import { splitWords, WordsError } from '../../../../shared/process/shell-words.ts';
 
 export type HelperCommand = readonly [program: string, ...args: string[]];
 

@@ -1,9 +1,9 @@
 // Types for running the helper outside a provisioning run, as `slipway helper test` does.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { HelperFailureReason } from '../../model/outcome.js';
-import type { ProfileFailureReason } from '../../model/profile.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { HelperFailureReason } from '../../model/outcome.ts';
+import type { ProfileFailureReason } from '../../model/profile.ts';
 
 /** The result of one helper dry run. */
 export interface HelperDryRun {

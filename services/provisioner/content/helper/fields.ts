@@ -1,6 +1,6 @@
 // Reads typed values from a JSON tree. Each error names the key's path, the expected type and the actual value.
 
-import type { JsonValue } from './json.js';
+import type { JsonValue } from './json.ts';
 
 /** A value is invalid. The message starts with the path of its key. */
 export class FieldError extends Error {

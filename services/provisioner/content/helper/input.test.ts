@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Inventory } from '../../model/inventory.js';
-import { encodeInput } from './input.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import { encodeInput } from './input.ts';
 
 const identity = 'n1.example.net' as Identity;
 const inventory: Inventory = {

@@ -1,9 +1,9 @@
 // Encodes the helper's stdin: one JSON object followed by a newline.
 
-import type { HelperInput } from '../../model/helper.js';
-import type { Inventory } from '../../model/inventory.js';
-import type { NodeCsr, NodeKey } from '../../model/node-agent.js';
-import { tpmFields } from '../../model/tpm.js';
+import type { HelperInput } from '../../model/helper.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import type { NodeCsr, NodeKey } from '../../model/node-agent.ts';
+import { tpmFields } from '../../model/tpm.ts';
 
 /**
  * Returns the helper's input. `inventory` is a string that contains JSON, as Choria Provisioner helpers expect. JSON

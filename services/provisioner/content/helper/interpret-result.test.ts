@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { type HelperRun, interpretHelperResult } from './interpret-result.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { type HelperRun, interpretHelperResult } from './interpret-result.ts';
 
 const good = '{"msg":"fine"}';
 

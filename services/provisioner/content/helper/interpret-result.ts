@@ -1,12 +1,12 @@
 // Converts the helper's exit status and output into a reply or a HelperError. A failed exit takes precedence over the
 // output.
 
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { HelperError, type HelperReply } from '../../model/helper.js';
-import { JsonError } from './json.js';
-import { parseReply, type ReplyOptions, WrongNodeError } from './reply.js';
-import { describeEnd } from './spawner/persistent/loss.js';
-import type { ProgramEnd } from './spawner/protocol.js';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { HelperError, type HelperReply } from '../../model/helper.ts';
+import { JsonError } from './json.ts';
+import { parseReply, type ReplyOptions, WrongNodeError } from './reply.ts';
+import { describeEnd } from './spawner/persistent/loss.ts';
+import type { ProgramEnd } from './spawner/protocol.ts';
 
 /** A helper's reply without `features.files`. @limit runs The run fails with `HELPER_TOO_LARGE`. */
 const maxReplyBytes = 8 * 2 ** 20;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { type JsonValue, parseJson } from './json.js';
+import { type JsonValue, parseJson } from './json.ts';
 
 /** Converts the tree to plain values, with Maps for objects. */
 function plain(value: JsonValue): unknown {

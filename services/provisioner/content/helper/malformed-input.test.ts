@@ -1,11 +1,11 @@
 import { readFileSync } from 'node:fs';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { splitWords, WordsError } from '../../../../shared/process/shell-words.js';
-import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.js';
-import { parseReply } from './reply.js';
-import { encodeFrame, FrameReader } from './spawner/frames.js';
-import { decodeFromSpawner, encodeMessage } from './spawner/protocol.js';
+import { splitWords, WordsError } from '../../../../shared/process/shell-words.ts';
+import { errorOf, mutationsOf, seeded } from '../../../../test/support/mutations.ts';
+import { parseReply } from './reply.ts';
+import { encodeFrame, FrameReader } from './spawner/frames.ts';
+import { decodeFromSpawner, encodeMessage } from './spawner/protocol.ts';
 
 function expectReplyOrRejection(text: string): void {
   const error = errorOf(() => parseReply(text, { filesEnabled: true }));

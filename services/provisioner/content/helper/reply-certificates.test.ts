@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseReply } from './reply.js';
+import { parseReply } from './reply.ts';
 
 const requestOf = (value: unknown) =>
   parseReply(JSON.stringify({ issue_certificate: value })).issueCertificate;

@@ -1,20 +1,20 @@
 // Parses and validates the `issue_certificate` key of a helper's reply.
 
 import { posix } from 'node:path';
-import { DurationError, durationMs } from '../../../../shared/config/durations.js';
-import { maxNamedCertificates } from '../../../../shared/model/installation.js';
-import { checkNodeFiles, findPathProblem } from '../../../../shared/model/node-files.js';
-import { defaultFileNames, plannedFiles } from '../../model/certificate-files.js';
-import { canonicalName } from '../../model/certificate-name.js';
+import { DurationError, durationMs } from '../../../../shared/config/durations.ts';
+import { maxNamedCertificates } from '../../../../shared/model/installation.ts';
+import { checkNodeFiles, findPathProblem } from '../../../../shared/model/node-files.ts';
+import { defaultFileNames, plannedFiles } from '../../model/certificate-files.ts';
+import { canonicalName } from '../../model/certificate-name.ts';
 import type {
   CertificateRequest,
   SshCertificateRequest,
   TlsCertificateRequest,
-} from '../../model/certificate-request.js';
-import { type CertificatePaths, certificateRequest } from '../../model/certificate-request.js';
-import type { HelperReply } from '../../model/helper.js';
-import { type Field, FieldError, mismatch, stringField, stringsField } from './fields.js';
-import { fieldsOf, readAccount } from './reply-files.js';
+} from '../../model/certificate-request.ts';
+import { type CertificatePaths, certificateRequest } from '../../model/certificate-request.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import { type Field, FieldError, mismatch, stringField, stringsField } from './fields.ts';
+import { fieldsOf, readAccount } from './reply-files.ts';
 
 const dayMs = 86_400_000;
 const lifetimeMs = { min: 120_000, default: 30 * dayMs, max: 3_650 * dayMs };

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { HelperError } from '../../model/helper.js';
-import { parseReply } from './reply.js';
+import { HelperError } from '../../model/helper.ts';
+import { parseReply } from './reply.ts';
 
 const parse = (files: unknown) => parseReply(JSON.stringify({ files }), { filesEnabled: true }).files;
 

@@ -1,8 +1,8 @@
 // Parses and validates the `files` and `directories` lists of a helper's reply. Error messages never contain file content.
 
-import { suggestion } from '../../../../shared/config/nearest.js';
-import { checkNodeFiles, type NodeDirectory, type NodeFile } from '../../../../shared/model/node-files.js';
-import { type Field, FieldError, fixedKeys, mismatch, stringField } from './fields.js';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import { checkNodeFiles, type NodeDirectory, type NodeFile } from '../../../../shared/model/node-files.ts';
+import { type Field, FieldError, fixedKeys, mismatch, stringField } from './fields.ts';
 
 const directoryKeys = ['path', 'mode', 'owner', 'group'];
 const fileKeys = ['path', 'content', 'encoding', 'mode', 'owner', 'group'];

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { HelperError, type HelperReply } from '../../model/helper.js';
-import { parseReply } from './reply.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { HelperError, type HelperReply } from '../../model/helper.ts';
+import { parseReply } from './reply.ts';
 
 const emptyReply: HelperReply = {
   defer: false,

@@ -3,13 +3,13 @@
 import {
   type ManagedSettings,
   parseManagedSettings,
-} from '../../../../shared/agent/state/managed-settings.js';
-import { DurationError, durationMs } from '../../../../shared/config/durations.js';
-import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { ServerPermissions } from '../../../../shared/trust/server-token.js';
-import { HelperError, type HelperReply, type ServerClaims } from '../../model/helper.js';
-import { maxDeferralMs } from '../../model/outcome.js';
+} from '../../../../shared/agent/state/managed-settings.ts';
+import { DurationError, durationMs } from '../../../../shared/config/durations.ts';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { ServerPermissions } from '../../../../shared/trust/server-token.ts';
+import { HelperError, type HelperReply, type ServerClaims } from '../../model/helper.ts';
+import { maxDeferralMs } from '../../model/outcome.ts';
 import {
   booleanField,
   type Field,
@@ -21,10 +21,10 @@ import {
   stringField,
   stringMapField,
   stringsField,
-} from './fields.js';
-import { JsonError, parseJson, toPlain } from './json.js';
-import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.js';
-import { readFiles } from './reply-files.js';
+} from './fields.ts';
+import { JsonError, parseJson, toPlain } from './json.ts';
+import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.ts';
+import { readFiles } from './reply-files.ts';
 
 /** The reply's `identity` differs from the identity in the input. */
 export class WrongNodeError extends FieldError {

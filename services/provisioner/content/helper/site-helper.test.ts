@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
-import { type FakeProgram, FakeProgramRunner } from '../../../../test/support/fakes/fake-program-runner.js';
-import type { HelperInput } from '../../model/helper.js';
-import { type HelperObservation, helperEnvironment, SiteHelper } from './site-helper.js';
-import type { HelperMode } from './spawner/protocol.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { type FakeProgram, FakeProgramRunner } from '../../../../test/support/fakes/fake-program-runner.ts';
+import type { HelperInput } from '../../model/helper.ts';
+import { type HelperObservation, helperEnvironment, SiteHelper } from './site-helper.ts';
+import type { HelperMode } from './spawner/protocol.ts';
 
 const input: HelperInput = {
   identity: 'n1.example.net' as Identity,

@@ -1,26 +1,26 @@
 // Runs the site's helper: limits concurrency, executes the program through the spawner, and interprets the result.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import type { Identity } from '../../../../shared/model/identity.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
 import {
   type AskOptions,
   type Helper,
   HelperError,
   type HelperInput,
   type HelperReply,
-} from '../../model/helper.js';
-import type { HelperFailureReason } from '../../model/outcome.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Span } from '../../model/trace.js';
-import { codeFilesOf, findCommandProblem, type HelperCommand } from './command.js';
-import type { HelperDryRun, HelperDryRunner } from './dry-run.js';
-import { encodeInput } from './input.js';
-import { interpretHelperResult, isWrongNodeError, maxOutputBytes } from './interpret-result.js';
-import { type ProgramRunner, Spawner } from './spawner/client.js';
-import { type ProgramResult, SpawnerLostError } from './spawner/connection.js';
-import { asLine } from './spawner/persistent/line.js';
-import { describeLoss, isExpected } from './spawner/persistent/loss.js';
-import type { HelperMode } from './spawner/protocol.js';
+} from '../../model/helper.ts';
+import type { HelperFailureReason } from '../../model/outcome.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Span } from '../../model/trace.ts';
+import { codeFilesOf, findCommandProblem, type HelperCommand } from './command.ts';
+import type { HelperDryRun, HelperDryRunner } from './dry-run.ts';
+import { encodeInput } from './input.ts';
+import { interpretHelperResult, isWrongNodeError, maxOutputBytes } from './interpret-result.ts';
+import { type ProgramRunner, Spawner } from './spawner/client.ts';
+import { type ProgramResult, SpawnerLostError } from './spawner/connection.ts';
+import { asLine } from './spawner/persistent/line.ts';
+import { describeLoss, isExpected } from './spawner/persistent/loss.ts';
+import type { HelperMode } from './spawner/protocol.ts';
 
 /** One completed helper call, for metrics. Aborted calls are not recorded. */
 export interface HelperObservation {

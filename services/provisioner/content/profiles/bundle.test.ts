@@ -1,7 +1,7 @@
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loaded, oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.js';
-import { type Bundle, bundleProblem, loadBundle } from './bundle.js';
+import { loaded, oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.ts';
+import { type Bundle, bundleProblem, loadBundle } from './bundle.ts';
 
 function bundleOf(yaml: string, others: Readonly<Record<string, string | Buffer>> = {}): Bundle {
   const files = Object.entries({ 'profiles.yaml': yaml, ...others });

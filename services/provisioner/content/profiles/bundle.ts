@@ -2,15 +2,15 @@
 
 import { isAbsolute, join, normalize, relative } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { quote } from '../../../../shared/text.js';
-import { ProfileError } from '../../model/profile.js';
-import type { DirectoryLister } from './directory-listing.js';
-import { type FileKind, type FileReader, ProfileFiles } from './files.js';
-import { type LoadedProfiles, type LoadOptions, loadProfiles } from './load.js';
-import { invalid } from './profiles-file.js';
-import type { ProfileSize } from './sizes.js';
-import type { SiteFeatures } from './warnings.js';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { quote } from '../../../../shared/text.ts';
+import { ProfileError } from '../../model/profile.ts';
+import type { DirectoryLister } from './directory-listing.ts';
+import { type FileKind, type FileReader, ProfileFiles } from './files.ts';
+import { type LoadedProfiles, type LoadOptions, loadProfiles } from './load.ts';
+import { invalid } from './profiles-file.ts';
+import type { ProfileSize } from './sizes.ts';
+import type { SiteFeatures } from './warnings.ts';
 
 export interface BundleFile {
   /** Relative to the directory of the profiles file, and normalised. */

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
 
 const data = 'identity,role,site,peer\nn1,web,ams,AMS\nn2,Web,ams,AMS\nn3,db,ams,AMS\n';
 const file = 'files: [{ path: f, template: t }]';

@@ -1,6 +1,6 @@
 // Finds the cells of a data file that differ from a value only in case.
 
-import type { DataTable } from './data-table.js';
+import type { DataTable } from './data-table.ts';
 
 /** The line of the first row with each spelling. */
 type Spellings = Map<string, number>;

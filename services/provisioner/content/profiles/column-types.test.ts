@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
-import { normalizeCell } from './column-types.js';
+import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
+import { normalizeCell } from './column-types.ts';
 
 const csv = 'identity;Cores;admin;text;none\nn1;8,0;FALSE;16 GB;\nn2;16;WAHR;b;\nn3;;;c;\n';
 const yaml = `${oneProfile('files: [{ path: f, template: t }]', 'vars: { off: no, port: 80 }')}data: d\ncolumns: { Cores: number, admin: boolean }`;

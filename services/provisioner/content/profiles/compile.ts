@@ -2,19 +2,19 @@
 
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
-import { findSettingProblem } from '../../../../shared/agent/core/arguments.js';
-import { isMap } from '../../../../shared/config/freeze.js';
-import { maxFilesBytes } from '../../../../shared/model/node-files.js';
-import { ProfileError } from '../../model/profile.js';
-import { normalizeCell } from './column-types.js';
-import { columnName, columnProblem, type DataTable } from './data-table.js';
-import type { ProfileFiles } from './files.js';
-import type { Use } from './liquid/values.js';
-import { buildReply, type Profile, Source } from './profile-set.js';
-import { actions, type Content, type KeyPath, type Match, type ProfileSettings } from './schema.js';
-import type { Locate, Template } from './template.js';
-import type { TemplateLoader } from './template-loader.js';
-import { isSelectedByNode } from './warnings.js';
+import { findSettingProblem } from '../../../../shared/agent/core/arguments.ts';
+import { isMap } from '../../../../shared/config/freeze.ts';
+import { maxFilesBytes } from '../../../../shared/model/node-files.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { normalizeCell } from './column-types.ts';
+import { columnName, columnProblem, type DataTable } from './data-table.ts';
+import type { ProfileFiles } from './files.ts';
+import type { Use } from './liquid/values.ts';
+import { buildReply, type Profile, Source } from './profile-set.ts';
+import { actions, type Content, type KeyPath, type Match, type ProfileSettings } from './schema.ts';
+import type { Locate, Template } from './template.ts';
+import type { TemplateLoader } from './template-loader.ts';
+import { isSelectedByNode } from './warnings.ts';
 
 export interface CompileContext {
   readonly files: ProfileFiles;

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { encodings } from '../../../../test/support/text-encodings.js';
-import { parseDataTable, rowOf } from './data-table.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { encodings } from '../../../../test/support/text-encodings.ts';
+import { parseDataTable, rowOf } from './data-table.ts';
 
 async function read(content: string | Buffer) {
   const warnings: string[] = [];

@@ -5,12 +5,12 @@ import { hash } from 'node:crypto';
 import { pipeline } from 'node:stream/promises';
 import { setImmediate } from 'node:timers/promises';
 import { CsvError, Parser } from 'csv-parse';
-import { suggestion } from '../../../../shared/config/nearest.js';
-import { decodeText } from '../../../../shared/files/text-file.js';
-import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
-import { clip } from '../../../../shared/text.js';
-import { ProfileError } from '../../model/profile.js';
-import { type ColumnType, normalizeCell } from './column-types.js';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import { decodeText } from '../../../../shared/files/text-file.ts';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import { clip } from '../../../../shared/text.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { type ColumnType, normalizeCell } from './column-types.ts';
 
 export interface DataTable {
   /** The file's name, for messages. */

@@ -2,7 +2,7 @@
 
 import { readdir, readlink, realpath, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { isWithin } from '../../../../shared/model/file-rules.js';
+import { isWithin } from '../../../../shared/model/file-rules.ts';
 
 /**
  * The files and subdirectories in one directory source, and separately the files in all directory sources of one

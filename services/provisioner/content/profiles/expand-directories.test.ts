@@ -2,10 +2,10 @@ import { execFileSync } from 'node:child_process';
 import { renameSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { loaded, oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.js';
-import { ProfileFiles } from './files.js';
-import { loadProfiles } from './load.js';
-import type { ProfileSet } from './profile-set.js';
+import { loaded, oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.ts';
+import { ProfileFiles } from './files.ts';
+import { loadProfiles } from './load.ts';
+import type { ProfileSet } from './profile-set.ts';
 
 const tree = oneProfile('files: [{ path: /etc/app, source: app }]');
 

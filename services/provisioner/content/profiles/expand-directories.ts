@@ -5,11 +5,11 @@
 // and `{ path: /etc/app/run, source: app/run, mode: 0755 }` deliver the whole directory, with one executable file.
 
 import { posix } from 'node:path';
-import { ProfileError } from '../../model/profile.js';
-import { maxDirectoryEntries } from './directory-listing.js';
-import type { ProfileFiles } from './files.js';
-import { idOfPath, type MergedProfile } from './parts.js';
-import { hasAction, type KeyPath, type PartSettings, type ProfileSettings } from './schema.js';
+import { ProfileError } from '../../model/profile.ts';
+import { maxDirectoryEntries } from './directory-listing.ts';
+import type { ProfileFiles } from './files.ts';
+import { idOfPath, type MergedProfile } from './parts.ts';
+import { hasAction, type KeyPath, type PartSettings, type ProfileSettings } from './schema.ts';
 
 type Parts = Readonly<Record<string, PartSettings>>;
 type FileEntry = NonNullable<PartSettings['files']>[number];

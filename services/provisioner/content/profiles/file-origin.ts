@@ -1,13 +1,13 @@
 // Loads the profiles from a file, and again when one of the set's files changes.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { clip } from '../../../../shared/text.js';
-import { ProfileFiles } from './files.js';
-import { type LoadedProfiles, loadProfiles } from './load.js';
-import type { ProfileOrigin } from './profile-origin.js';
-import type { SiteFeatures } from './warnings.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { clip } from '../../../../shared/text.ts';
+import { ProfileFiles } from './files.ts';
+import { type LoadedProfiles, loadProfiles } from './load.ts';
+import type { ProfileOrigin } from './profile-origin.ts';
+import type { SiteFeatures } from './warnings.ts';
 
 export interface FileOriginOptions {
   readonly features: SiteFeatures;

@@ -3,17 +3,17 @@
 import { createHash } from 'node:crypto';
 import { readFile, realpath, stat } from 'node:fs/promises';
 import { dirname, join, relative, resolve } from 'node:path';
-import { errorCode, messageOf } from '../../../../shared/errors.js';
-import { versionOf } from '../../../../shared/files/file-version.js';
-import { processUser } from '../../../../shared/files/process-user.js';
-import { decodeText, TextFileError } from '../../../../shared/files/text-file.js';
-import { isWithin } from '../../../../shared/model/file-rules.js';
-import { maxFiles, maxFilesBytes } from '../../../../shared/model/node-files.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { hasPrivateKey } from '../../../../shared/trust/pem.js';
-import { ProfileError } from '../../model/profile.js';
-import { type DirectoryLister, isStrayName, listOnDisk, maxDirectoryEntries } from './directory-listing.js';
-import { maxSecretBytes } from './secret-values.js';
+import { errorCode, messageOf } from '../../../../shared/errors.ts';
+import { versionOf } from '../../../../shared/files/file-version.ts';
+import { processUser } from '../../../../shared/files/process-user.ts';
+import { decodeText, TextFileError } from '../../../../shared/files/text-file.ts';
+import { isWithin } from '../../../../shared/model/file-rules.ts';
+import { maxFiles, maxFilesBytes } from '../../../../shared/model/node-files.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { hasPrivateKey } from '../../../../shared/trust/pem.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { type DirectoryLister, isStrayName, listOnDisk, maxDirectoryEntries } from './directory-listing.ts';
+import { maxSecretBytes } from './secret-values.ts';
 
 // The YAML parser blocks the event loop, so its input is small.
 /** The profiles file. @limit profiles The profiles are rejected. */

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { identity } from '../../../../test/support/node-events.js';
-import { loaded, oneProfile } from '../../../../test/support/profiles.js';
-import { evaluateProfiles, type ProfileSet } from './profile-set.js';
+import { identity } from '../../../../test/support/node-events.ts';
+import { loaded, oneProfile } from '../../../../test/support/profiles.ts';
+import { evaluateProfiles, type ProfileSet } from './profile-set.ts';
 
 function replyTo(set: ProfileSet, rule: string | undefined, claims: object) {
   const join = rule === undefined ? undefined : { rule, claimsJson: JSON.stringify(claims) };

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor, type TestNode } from '../../../../test/support/profiles.js';
-import { encodings } from '../../../../test/support/text-encodings.js';
-import { parseReply } from '../helper/reply.js';
+import { loaded, oneProfile, replyFor, type TestNode } from '../../../../test/support/profiles.ts';
+import { encodings } from '../../../../test/support/text-encodings.ts';
+import { parseReply } from '../helper/reply.ts';
 
 const csv = { 'nodes.csv': 'identity,Rack Unit\nn1,007\n' };
 

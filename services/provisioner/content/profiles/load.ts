@@ -2,20 +2,20 @@
 
 import { join } from 'node:path';
 import { setImmediate } from 'node:timers/promises';
-import { ProfileError } from '../../model/profile.js';
-import { compileProfile } from './compile.js';
-import { columnName, columnProblem, type DataTable, parseDataTable } from './data-table.js';
-import { expandDirectories } from './expand-directories.js';
-import type { ProfileFiles } from './files.js';
-import { mergeParts } from './parts.js';
-import type { Profile, ProfileSet } from './profile-set.js';
-import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.js';
-import { hasAction } from './schema.js';
-import type { ListedSecret } from './secret-values.js';
-import { hasSecretFile, hasSecretFiles, readSecret } from './secrets/read.js';
-import type { StoredSecrets } from './secrets/stored-secrets.js';
-import { TemplateLoader } from './template-loader.js';
-import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.js';
+import { ProfileError } from '../../model/profile.ts';
+import { compileProfile } from './compile.ts';
+import { columnName, columnProblem, type DataTable, parseDataTable } from './data-table.ts';
+import { expandDirectories } from './expand-directories.ts';
+import type { ProfileFiles } from './files.ts';
+import { mergeParts } from './parts.ts';
+import type { Profile, ProfileSet } from './profile-set.ts';
+import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.ts';
+import { hasAction } from './schema.ts';
+import type { ListedSecret } from './secret-values.ts';
+import { hasSecretFile, hasSecretFiles, readSecret } from './secrets/read.ts';
+import type { StoredSecrets } from './secrets/stored-secrets.ts';
+import { TemplateLoader } from './template-loader.ts';
+import { profileWarnings, type SiteFeatures, unusedParts } from './warnings.ts';
 
 export interface LoadedProfiles {
   readonly set: ProfileSet;

@@ -2,7 +2,7 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
 
 const sha256 = 'ab'.repeat(32);
 const service = (keys: object) => ({ services: { app: { paths: '/etc/app', ...keys } } });

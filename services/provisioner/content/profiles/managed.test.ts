@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
-import { parseReply } from '../helper/reply.js';
+import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
+import { parseReply } from '../helper/reply.ts';
 
 const sha256 = 'AB'.repeat(32);
 const service = (...lines: string[]) =>

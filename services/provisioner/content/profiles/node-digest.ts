@@ -1,11 +1,11 @@
 // Digests the parts of a profile set that one node's reply depends on.
 
 import { hash } from 'node:crypto';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { ProfileSet } from './profile-set.js';
-import { digestOfLookup } from './rows.js';
-import { type SecretValue, valueFor } from './secret-values.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { ProfileSet } from './profile-set.ts';
+import { digestOfLookup } from './rows.ts';
+import { type SecretValue, valueFor } from './secret-values.ts';
 
 /** The {@link ProfileReads} of the node's last evaluation. */
 export interface UsedParts {

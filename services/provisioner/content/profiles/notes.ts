@@ -1,10 +1,10 @@
 // Finds the parts of valid profiles that may not do what their author expects. Unlike a warning, a note never fails a check.
 
 import { posix } from 'node:path';
-import { isWithin } from '../../../../shared/model/file-rules.js';
-import type { Profile, ProfileSet } from './profile-set.js';
-import { hasAction, type ProfileSettings } from './schema.js';
-import { Template } from './template.js';
+import { isWithin } from '../../../../shared/model/file-rules.ts';
+import type { Profile, ProfileSet } from './profile-set.ts';
+import { hasAction, type ProfileSettings } from './schema.ts';
+import { Template } from './template.ts';
 
 /** /run, the standard links into it, and shared memory. */
 const volatileDirectories = ['/run', '/var/run', '/var/lock', '/dev/shm'];

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
 
 const load = (a: string, b: string, ...own: string[]) =>
   loaded(`parts:\n  a: { ${a} }\n  b: { ${b} }\n${oneProfile('include: [a, b]', ...own)}`);

@@ -2,10 +2,10 @@
 
 import { posix } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { suggestion } from '../../../../shared/config/nearest.js';
-import { defaultFileNames } from '../../model/certificate-files.js';
-import { ProfileError } from '../../model/profile.js';
-import { hasAction, type KeyPath, type PartSettings, type ProfileSettings } from './schema.js';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import { defaultFileNames } from '../../model/certificate-files.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { hasAction, type KeyPath, type PartSettings, type ProfileSettings } from './schema.ts';
 
 export interface MergedProfile {
   readonly settings: ProfileSettings;

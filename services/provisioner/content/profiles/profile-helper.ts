@@ -1,14 +1,14 @@
 // Answers helper calls from the profiles, and passes a node that matches none to the site's helper.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
-import { isMap } from '../../../../shared/config/freeze.js';
-import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
-import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
-import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.js';
-import { ProfileError } from '../../model/profile.js';
-import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.js';
-import { parseReply } from '../helper/reply.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
+import { isMap } from '../../../../shared/config/freeze.ts';
+import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.ts';
+import { ProfileError } from '../../model/profile.ts';
+import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.ts';
+import { parseReply } from '../helper/reply.ts';
 import {
   type Evaluation,
   evaluateProfiles,
@@ -16,8 +16,8 @@ import {
   type ProfileReads,
   type ProfileSet,
   readJson,
-} from './profile-set.js';
-import type { ProfileSource } from './profile-source.js';
+} from './profile-set.ts';
+import type { ProfileSource } from './profile-source.ts';
 
 export interface ProfileHelperOptions {
   /** At least one of `profiles` and `helper` is set. */

@@ -1,7 +1,7 @@
 // Defines where a ProfileSource gets its profiles from.
 
-import type { LoadedProfiles } from './load.js';
-import type { ProfileSize } from './sizes.js';
+import type { LoadedProfiles } from './load.ts';
+import type { ProfileSize } from './sizes.ts';
 
 export interface PublicationStatus {
   readonly publishedBy: string;

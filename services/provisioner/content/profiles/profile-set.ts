@@ -1,21 +1,21 @@
 // A loaded set of profiles, and its evaluation for one node. Evaluation does no I/O and changes nothing.
 
-import { isMap } from '../../../../shared/config/freeze.js';
-import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
-import { maxFilesBytes } from '../../../../shared/model/node-files.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { claimAt, flattenConditions, lookUp } from '../../model/claim-conditions.js';
-import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.js';
-import type { Inventory } from '../../model/inventory.js';
-import { ProfileError, type ProfileReply } from '../../model/profile.js';
-import { tpmFields } from '../../model/tpm.js';
-import { JsonError, parseJson, toPlain } from '../helper/json.js';
-import { parseReply } from '../helper/reply.js';
-import { columnName, type DataTable, rowOf } from './data-table.js';
-import { RenderBudget } from './liquid/render-budget.js';
-import type { Match, ProfileSettings } from './schema.js';
-import { type ListedSecret, valueFor } from './secret-values.js';
-import { Template, type Variables } from './template.js';
+import { isMap } from '../../../../shared/config/freeze.ts';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
+import { maxFilesBytes } from '../../../../shared/model/node-files.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { claimAt, flattenConditions, lookUp } from '../../model/claim-conditions.ts';
+import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import { ProfileError, type ProfileReply } from '../../model/profile.ts';
+import { tpmFields } from '../../model/tpm.ts';
+import { JsonError, parseJson, toPlain } from '../helper/json.ts';
+import { parseReply } from '../helper/reply.ts';
+import { columnName, type DataTable, rowOf } from './data-table.ts';
+import { RenderBudget } from './liquid/render-budget.ts';
+import type { Match, ProfileSettings } from './schema.ts';
+import { type ListedSecret, valueFor } from './secret-values.ts';
+import { Template, type Variables } from './template.ts';
 
 export interface ProfileSet {
   /** A digest of the set's files. Only the provisioner adds the secrets; see `SiteSecrets`. */

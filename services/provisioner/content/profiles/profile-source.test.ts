@@ -1,11 +1,11 @@
 import { chmodSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { ProfileSource } from './profile-source.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { oneProfile, replyFor, writeProfiles } from '../../../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { ProfileSource } from './profile-source.ts';
 
 const using = (template: string) => oneProfile(`files: [{ path: f, template: ${template} }]`);
 

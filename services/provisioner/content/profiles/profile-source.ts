@@ -1,20 +1,20 @@
 // Holds the current profile set, which combines an origin's profiles with the current secrets, and polls both.
 
-import { sleep } from '../../../../shared/async/clock.js';
-import { FilePoller } from '../../../../shared/files/file-poller.js';
-import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { Runtime } from '../../model/runtime.js';
-import { describeLoadError, FileOrigin } from './file-origin.js';
-import type { LoadedProfiles } from './load.js';
-import type { ProfileOrigin, PublicationStatus } from './profile-origin.js';
-import type { ProfileSet } from './profile-set.js';
-import type { MissingSecret } from './secret-values.js';
-import { comparableDigests } from './secrets/digests.js';
-import { type SecretProblem, SiteSecrets } from './secrets/site-secrets.js';
-import { type ProfileSize, sizesOf } from './sizes.js';
-import type { SiteFeatures } from './warnings.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { FilePoller } from '../../../../shared/files/file-poller.ts';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.ts';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { describeLoadError, FileOrigin } from './file-origin.ts';
+import type { LoadedProfiles } from './load.ts';
+import type { ProfileOrigin, PublicationStatus } from './profile-origin.ts';
+import type { ProfileSet } from './profile-set.ts';
+import type { MissingSecret } from './secret-values.ts';
+import { comparableDigests } from './secrets/digests.ts';
+import { type SecretProblem, SiteSecrets } from './secrets/site-secrets.ts';
+import { type ProfileSize, sizesOf } from './sizes.ts';
+import type { SiteFeatures } from './warnings.ts';
 
 export interface ProfileSourceOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly features: SiteFeatures;

@@ -3,13 +3,13 @@
 import { basename } from 'node:path';
 import type { ScalarTag } from 'yaml';
 import * as z from 'zod';
-import { type ConfigFile, parseConfig } from '../../../../shared/config/config-file.js';
-import { describeKind, expectedButGot } from '../../../../shared/config/describe.js';
-import { defaultIssueMessage, dotted, typeName } from '../../../../shared/config/issues.js';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { ProfileError } from '../../model/profile.js';
-import type { ProfileFiles } from './files.js';
-import { type KeyPath, type PartSettings, type ProfilesFile, profilesSchema } from './schema.js';
+import { type ConfigFile, parseConfig } from '../../../../shared/config/config-file.ts';
+import { describeKind, expectedButGot } from '../../../../shared/config/describe.ts';
+import { defaultIssueMessage, dotted, typeName } from '../../../../shared/config/issues.ts';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { ProfileError } from '../../model/profile.ts';
+import type { ProfileFiles } from './files.ts';
+import { type KeyPath, type PartSettings, type ProfilesFile, profilesSchema } from './schema.ts';
 
 export interface ParsedProfiles {
   readonly settings: ProfilesFile;

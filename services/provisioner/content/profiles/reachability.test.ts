@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { loaded } from '../../../../test/support/profiles.js';
-import { shadowingProfiles } from './reachability.js';
+import { loaded } from '../../../../test/support/profiles.ts';
+import { shadowingProfiles } from './reachability.ts';
 
 test.each([
   [['identity: "*.Example.net"', 'identity: "web-[0-9].example.net", labels: { a: b }'], ['p0']],

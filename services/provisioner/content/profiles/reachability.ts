@@ -1,10 +1,10 @@
 // Finds profiles that no node can reach, because earlier profiles match all of their nodes.
 
-import { coversNamePattern } from '../../../../shared/model/name-pattern.js';
-import { flattenConditions } from '../../model/claim-conditions.js';
-import { columnName } from './data-table.js';
-import type { ProfileSet } from './profile-set.js';
-import type { Match } from './schema.js';
+import { coversNamePattern } from '../../../../shared/model/name-pattern.ts';
+import { flattenConditions } from '../../model/claim-conditions.ts';
+import { columnName } from './data-table.ts';
+import type { ProfileSet } from './profile-set.ts';
+import type { Match } from './schema.ts';
 
 interface Glob {
   readonly text: string;

@@ -6,14 +6,14 @@ import {
   rowHeader,
   rowTemplate,
   rowVars,
-} from '../../../../test/support/row-templates.js';
-import type { ColumnType } from './column-types.js';
-import { type DataTable, parseDataTable } from './data-table.js';
-import { parseTemplate, renderTemplate } from './liquid/engine.js';
-import { ListCache } from './liquid/list-cache.js';
-import { RenderBudget } from './liquid/render-budget.js';
-import { ListReader } from './liquid/shared-list.js';
-import { digestOfLookup, encodeLookup, readRows } from './rows.js';
+} from '../../../../test/support/row-templates.ts';
+import type { ColumnType } from './column-types.ts';
+import { type DataTable, parseDataTable } from './data-table.ts';
+import { parseTemplate, renderTemplate } from './liquid/engine.ts';
+import { ListCache } from './liquid/list-cache.ts';
+import { RenderBudget } from './liquid/render-budget.ts';
+import { ListReader } from './liquid/shared-list.ts';
+import { digestOfLookup, encodeLookup, readRows } from './rows.ts';
 
 const runs = { numRuns: 15 * Number(process.env.FC_RUNS ?? 20), seed: 1 };
 const tableCells = fc.array(rowCells, { minLength: 1, maxLength: 6 });

@@ -2,14 +2,14 @@
 
 import { hash } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { typedValue } from './column-types.js';
-import { type DataTable, rowOf } from './data-table.js';
-import { applyChain } from './liquid/engine.js';
-import { ListCache } from './liquid/list-cache.js';
-import { RenderBudget } from './liquid/render-budget.js';
-import { type Chain, ListReader } from './liquid/shared-list.js';
-import { EmptyNumber, trusted, type Use } from './liquid/values.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { typedValue } from './column-types.ts';
+import { type DataTable, rowOf } from './data-table.ts';
+import { applyChain } from './liquid/engine.ts';
+import { ListCache } from './liquid/list-cache.ts';
+import { RenderBudget } from './liquid/render-budget.ts';
+import { type Chain, ListReader } from './liquid/shared-list.ts';
+import { EmptyNumber, trusted, type Use } from './liquid/values.ts';
 
 /** The work that all nodes share for one table. Liquid cannot change its values. */
 interface SharedRows {

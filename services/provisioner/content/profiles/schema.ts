@@ -2,12 +2,12 @@
 // was typed: 0640, 1.10 and no stay as they are.
 
 import * as z from 'zod';
-import { suggestion } from '../../../../shared/config/nearest.js';
-import { namePatternProblem } from '../../../../shared/model/name-pattern.js';
-import { secretNamePattern } from '../../../../shared/model/secret-name.js';
-import { joinRuleNamePattern, joinRuleNameRule } from '../../../../shared/trust/join.js';
-import type { ClaimConditions } from '../../model/claim-conditions.js';
-import { columnTypes } from './column-types.js';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import { namePatternProblem } from '../../../../shared/model/name-pattern.ts';
+import { secretNamePattern } from '../../../../shared/model/secret-name.ts';
+import { joinRuleNamePattern, joinRuleNameRule } from '../../../../shared/trust/join.ts';
+import type { ClaimConditions } from '../../model/claim-conditions.ts';
+import { columnTypes } from './column-types.ts';
 
 /** Editors apply YAML's usual types, so the JSON Schema has to accept them. */
 const text = z.string().meta({ type: ['string', 'number', 'boolean'] });

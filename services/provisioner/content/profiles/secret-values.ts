@@ -1,9 +1,9 @@
 // Defines the values that a listed secret can have, and validates the content of a secret's file.
 
-import { parseIdentity } from '../../../../shared/model/identity.js';
-import { count } from '../../../../shared/text.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { ProfileError } from '../../model/profile.js';
+import { parseIdentity } from '../../../../shared/model/identity.ts';
+import { count } from '../../../../shared/text.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { ProfileError } from '../../model/profile.ts';
 
 /** A secret that is missing or unusable. */
 export interface MissingSecret {

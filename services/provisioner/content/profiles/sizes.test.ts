@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile } from '../../../../test/support/profiles.js';
-import { sizesOf } from './sizes.js';
+import { loaded, oneProfile } from '../../../../test/support/profiles.ts';
+import { sizesOf } from './sizes.ts';
 
 const files = { 'd.csv': 'identity,role\na,x\nb,y\n', 's/key/a': 'one' };
 const sizesWith = async (content: string) => {

@@ -1,10 +1,10 @@
 // Measures the parts of a profile set that grow with the fleet, against their limits.
 
-import { maxRows } from './data-table.js';
-import { maxBytes } from './files.js';
-import type { ProfileSet } from './profile-set.js';
-import { isPerNode, maxNodeSecrets } from './secret-values.js';
-import { maxCellsInRows } from './template-loader.js';
+import { maxRows } from './data-table.ts';
+import { maxBytes } from './files.ts';
+import type { ProfileSet } from './profile-set.ts';
+import { isPerNode, maxNodeSecrets } from './secret-values.ts';
+import { maxCellsInRows } from './template-loader.ts';
 
 export interface ProfileSize {
   /** Follows a number, as in "rows in nodes.csv". */

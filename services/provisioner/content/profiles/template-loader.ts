@@ -1,16 +1,16 @@
 // Parses the templates of a profile set, and checks their variables. A text that many profiles share is parsed once.
 
-import { suggestion } from '../../../../shared/config/nearest.js';
-import type { ProfileError } from '../../model/profile.js';
-import { CaseVariants } from './case-variants.js';
-import { columnProblem, type DataTable } from './data-table.js';
-import { type ParsedTemplate, parseTemplate, type Reference } from './liquid/engine.js';
-import { describeError, type Finding, notLiquidHint } from './liquid/errors.js';
-import { findIgnoredText } from './liquid/ignored-text.js';
-import { lintTemplate } from './liquid/lint.js';
-import type { Use } from './liquid/values.js';
-import type { ProfileSettings } from './schema.js';
-import { type Locate, located, Template } from './template.js';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import type { ProfileError } from '../../model/profile.ts';
+import { CaseVariants } from './case-variants.ts';
+import { columnProblem, type DataTable } from './data-table.ts';
+import { type ParsedTemplate, parseTemplate, type Reference } from './liquid/engine.ts';
+import { describeError, type Finding, notLiquidHint } from './liquid/errors.ts';
+import { findIgnoredText } from './liquid/ignored-text.ts';
+import { lintTemplate } from './liquid/lint.ts';
+import type { Use } from './liquid/values.ts';
+import type { ProfileSettings } from './schema.ts';
+import { type Locate, located, Template } from './template.ts';
 
 const variableNames = [
   'identity',

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor, type TestNode } from '../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor, type TestNode } from '../../../../test/support/profiles.ts';
 
 const csv = 'identity,rack,motd,folder,alias\nn1,007,"a\nb",/srv/www,\n';
 

@@ -1,20 +1,20 @@
 // A template at one place in a profile, and the variables with which it is rendered for a node.
 
 import { LiquidError } from 'liquidjs';
-import { maxFilesBytes } from '../../../../shared/model/node-files.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { clip } from '../../../../shared/text.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { ProfileError } from '../../model/profile.js';
-import type { DataTable } from './data-table.js';
-import { findCutLines } from './liquid/cut-lines.js';
-import { type ParsedTemplate, renderTemplate } from './liquid/engine.js';
-import { describeError, type Finding } from './liquid/errors.js';
-import type { RenderBudget } from './liquid/render-budget.js';
-import type { Chain } from './liquid/shared-list.js';
-import { controlCharacter, MaskedSecret, rules, trusted, type Use } from './liquid/values.js';
-import { encodeLookup, readRows, typedRow } from './rows.js';
-import type { SecretValue } from './secret-values.js';
+import { maxFilesBytes } from '../../../../shared/model/node-files.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { clip } from '../../../../shared/text.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { ProfileError } from '../../model/profile.ts';
+import type { DataTable } from './data-table.ts';
+import { findCutLines } from './liquid/cut-lines.ts';
+import { type ParsedTemplate, renderTemplate } from './liquid/engine.ts';
+import { describeError, type Finding } from './liquid/errors.ts';
+import type { RenderBudget } from './liquid/render-budget.ts';
+import type { Chain } from './liquid/shared-list.ts';
+import { controlCharacter, MaskedSecret, rules, trusted, type Use } from './liquid/values.ts';
+import { encodeLookup, readRows, typedRow } from './rows.ts';
+import type { SecretValue } from './secret-values.ts';
 
 /** The variables of one node. */
 export interface Variables {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { identity } from '../../../../test/support/node-events.js';
-import { loaded } from '../../../../test/support/profiles.js';
-import type { VerifiedTpm } from '../../model/tpm.js';
-import { evaluateProfiles } from './profile-set.js';
+import { identity } from '../../../../test/support/node-events.ts';
+import { loaded } from '../../../../test/support/profiles.ts';
+import type { VerifiedTpm } from '../../model/tpm.ts';
+import { evaluateProfiles } from './profile-set.ts';
 
 test('a profile matches on the TPM, and can render its hash', async () => {
   const { set } = await loaded(`profiles:

@@ -1,13 +1,13 @@
 // Finds profiles that are valid, but that trust a node too much or have no effect.
 
-import { parseIdentity } from '../../../../shared/model/identity.js';
-import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
-import type { NodeKeysMode } from '../../model/binding.js';
-import type { CertificateSettings } from '../../model/certificate-settings.js';
-import type { Profile, ProfileSet } from './profile-set.js';
-import type { ParsedProfiles } from './profiles-file.js';
-import { shadowingProfiles } from './reachability.js';
-import { hasAction, type Match, type ProfileSettings } from './schema.js';
+import { parseIdentity } from '../../../../shared/model/identity.ts';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
+import type { NodeKeysMode } from '../../model/binding.ts';
+import type { CertificateSettings } from '../../model/certificate-settings.ts';
+import type { Profile, ProfileSet } from './profile-set.ts';
+import type { ParsedProfiles } from './profiles-file.ts';
+import { shadowingProfiles } from './reachability.ts';
+import { hasAction, type Match, type ProfileSettings } from './schema.ts';
 
 /** The provisioner's features that profiles depend on. */
 export interface SiteFeatures {

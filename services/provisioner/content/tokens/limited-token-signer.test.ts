@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { makeAuthority, makeCertificate } from '../../../../test/support/certificates.js';
-import { SiteKeys } from '../../../../test/support/site-keys.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { type SignerSources, signLimitedToken } from './limited-token-signer.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { makeAuthority, makeCertificate } from '../../../../test/support/certificates.ts';
+import { SiteKeys } from '../../../../test/support/site-keys.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { type SignerSources, signLimitedToken } from './limited-token-signer.ts';
 
 const now = Math.floor(Date.now() / 1000);
 const keys = new SiteKeys();

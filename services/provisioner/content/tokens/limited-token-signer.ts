@@ -1,20 +1,20 @@
 // Signs the limited provisioning tokens that admins request, with the site's current key, secret and CA.
 
 import { createPublicKey } from 'node:crypto';
-import { messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import { authorityToPin } from '../../../../shared/tls/authority-to-pin.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import { pinOf } from '../../../../shared/trust/ca-pin.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.ts';
+import { authorityToPin } from '../../../../shared/tls/authority-to-pin.ts';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.ts';
+import { pinOf } from '../../../../shared/trust/ca-pin.ts';
 import {
   type LimitedTokenTerms,
   mintLimitedToken,
-} from '../../../../shared/trust/mint-provisioning-token.js';
-import { isSameKey } from '../../../../shared/trust/same-key.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { parseSigningKey, type SigningKey } from '../../../../shared/trust/signing-key.js';
-import type { VerificationKey } from '../../../../shared/trust/verification-key.js';
+} from '../../../../shared/trust/mint-provisioning-token.ts';
+import { isSameKey } from '../../../../shared/trust/same-key.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import { parseSigningKey, type SigningKey } from '../../../../shared/trust/signing-key.ts';
+import type { VerificationKey } from '../../../../shared/trust/verification-key.ts';
 
 /** The provisioner's settings or files do not let it sign a token that the site would accept. */
 export class CannotSignError extends Error {

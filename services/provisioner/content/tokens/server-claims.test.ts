@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import type { HelperReply } from '../../model/helper.js';
-import { type ServerClaimsContext, type ServerClaimsResult, serverClaimsOf } from './server-claims.js';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import { type ServerClaimsContext, type ServerClaimsResult, serverClaimsOf } from './server-claims.ts';
 
 const now = 1_800_000_000;
 const context: ServerClaimsContext = {

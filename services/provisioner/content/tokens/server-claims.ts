@@ -1,7 +1,7 @@
 // Builds the claims of a node's server token from the helper's reply.
 
-import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
-import type { HelperReply } from '../../model/helper.js';
+import type { ServerTokenClaims } from '../../../../shared/trust/server-token.ts';
+import type { HelperReply } from '../../model/helper.ts';
 
 /** An `exp` below this is seconds from now, as in Choria's sample helper. Any other `exp` is Unix seconds. */
 export const minAbsoluteExp = 1_000_000_000;

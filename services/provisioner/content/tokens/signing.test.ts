@@ -3,9 +3,9 @@ import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { SiteKeys } from '../../../../test/support/site-keys.js';
-import { SigningFiles, type SigningState } from './signing.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { SiteKeys } from '../../../../test/support/site-keys.ts';
+import { SigningFiles, type SigningState } from './signing.ts';
 
 let folder: string;
 const organisation = new SiteKeys();

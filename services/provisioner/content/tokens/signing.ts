@@ -1,14 +1,14 @@
 // Loads the key and chain token that sign server tokens. The files are checked for each node, so they can be rotated
 // without a restart.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { FilePoller } from '../../../../shared/files/file-poller.js';
-import { versionOf } from '../../../../shared/files/file-version.js';
-import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
-import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../../shared/trust/server-token.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { FilePoller } from '../../../../shared/files/file-poller.ts';
+import { versionOf } from '../../../../shared/files/file-version.ts';
+import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.ts';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.ts';
+import { createServerTokenIssuer, type ServerTokenIssuer } from '../../../../shared/trust/server-token.ts';
+import { TrustError } from '../../../../shared/trust/trust-error.ts';
 
 export interface SigningPaths {
   readonly key: string;

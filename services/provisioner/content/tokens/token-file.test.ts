@@ -2,9 +2,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { encodings } from '../../../../test/support/text-encodings.js';
-import { readTokenFile, TokenFile, TokenFileError } from './token-file.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { encodings } from '../../../../test/support/text-encodings.ts';
+import { readTokenFile, TokenFile, TokenFileError } from './token-file.ts';
 
 let folder: string;
 

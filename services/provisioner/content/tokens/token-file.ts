@@ -1,11 +1,11 @@
 // Reads the provisioning secrets from `token_file` and polls it, so that they can be rotated without a restart.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { FilePoller } from '../../../../shared/files/file-poller.js';
-import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
-import { Secret } from '../../../../shared/trust/secret.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { FilePoller } from '../../../../shared/files/file-poller.ts';
+import { maxFileBytes, readTextFile, readTextFileAsync } from '../../../../shared/files/text-file.ts';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
 
 /** The file is unreadable or invalid. The message never contains file content. */
 export class TokenFileError extends Error {

@@ -1,13 +1,13 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { RecalledSecrets } from '../../model/delivery.js';
-import type { NodeEvent, SightedNode } from '../../model/node-event.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { FailureMasker } from './failure-masker.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { RecalledSecrets } from '../../model/delivery.ts';
+import type { NodeEvent, SightedNode } from '../../model/node-event.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { FailureMasker } from './failure-masker.ts';
 
 const runId = newRunId();
 const node = { identity: 'web-1' } as SightedNode;

@@ -7,17 +7,17 @@
 // The values are looked up in the store, so the node's later events wait, to keep their order. A node repeats its failure in
 // every report. Once the record has the failure, a repeat is cut to its summary and passed on at once.
 
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
-import { maskFailure, summaryOf, withoutOutput } from '../../../../shared/masking/failure-message.js';
-import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { RecalledSecrets } from '../../model/delivery.js';
-import { failedUpdateOf } from '../../model/failed-update.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import { awaitsResult, findRun, type NodeRecord, type RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Intake } from './intake.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
+import { maskFailure, summaryOf, withoutOutput } from '../../../../shared/masking/failure-message.ts';
+import type { ActivationFailure } from '../../../../shared/model/activation-failure.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { RecalledSecrets } from '../../model/delivery.ts';
+import { failedUpdateOf } from '../../model/failed-update.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import { awaitsResult, findRun, type NodeRecord, type RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Intake } from './intake.ts';
 
 export interface FailureMaskerOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly intake: Pick<Intake, 'handle'>;

@@ -1,13 +1,13 @@
 // Tells discovery which call-home nodes the scheduler does not need for now, so that their streams give way to nodes
 // that are waiting for a place.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import type { EventSink } from '../../model/event.js';
-import type { NodeEvent, SightedNode } from '../../model/node-event.js';
-import type { Tunnels } from '../node-client/tunnels.js';
-import type { HostView } from '../queue/host-reader.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import type { EventSink } from '../../model/event.ts';
+import type { NodeEvent, SightedNode } from '../../model/node-event.ts';
+import type { Tunnels } from '../node-client/tunnels.ts';
+import type { HostView } from '../queue/host-reader.ts';
 
 export interface IdleStreamsOptions {
   readonly tunnels: Pick<Tunnels, 'release'>;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
-import { node } from '../../../../test/support/node-events.js';
-import type { SightedNode } from '../../model/node-event.js';
-import { Incumbents } from './incumbents.js';
+import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { node } from '../../../../test/support/node-events.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import { Incumbents } from './incumbents.ts';
 
 /** A liveness check that the test resolves by hand. */
 class FakeCheck {

@@ -1,10 +1,10 @@
 // Checks whether the node that owns an identity (the incumbent) is still alive before another boot takes over its
 // host. Runs one check per node at a time, with a limit on concurrent checks.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { SightedNode } from '../../model/node-event.js';
-import { LinkedList } from '../queue/linked-list.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import { LinkedList } from '../queue/linked-list.ts';
 
 /** Resolves to true if the node still answers with the same boot and its pinned certificate. */
 export type LivenessCheck = (node: SightedNode) => Promise<boolean>;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { provisioned, SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
-import { boot, gone, node, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { provisioned, SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, gone, node, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
 
 const elsewhere = { discovery: 'discovery-2:7412', address: '192.0.2.2:7430' };
 

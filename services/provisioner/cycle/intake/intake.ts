@@ -1,20 +1,20 @@
 // Handles each event from discovery: checks its node key, and passes it to the scheduler, the confirmations and the records, in that order.
 
-import type { BootId } from '../../../../shared/model/identity.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import type { Conflict, HostEvent, NodeEvent } from '../../model/node-event.js';
-import type { Runtime } from '../../model/runtime.js';
+import type { BootId } from '../../../../shared/model/identity.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import type { Conflict, HostEvent, NodeEvent } from '../../model/node-event.ts';
+import type { Runtime } from '../../model/runtime.ts';
 import {
   leftUnadmitted,
   notAdmitted,
   reportedConfigured,
   sightedUnlessRestarted,
-} from '../../state/records/changes.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Scheduler, Verdict } from '../queue/scheduler.js';
-import type { IdleStreams } from './idle-streams.js';
-import { Incumbents, type LivenessCheck } from './incumbents.js';
-import type { Reports } from './reports.js';
+} from '../../state/records/changes.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { Scheduler, Verdict } from '../queue/scheduler.ts';
+import type { IdleStreams } from './idle-streams.ts';
+import { Incumbents, type LivenessCheck } from './incumbents.ts';
+import type { Reports } from './reports.ts';
 
 export interface IntakeOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly scheduler: Pick<Scheduler, 'handle' | 'hostReader'>;

@@ -1,17 +1,17 @@
 import { describe, expect, it, vi } from 'vitest';
-import { newRunId, type RunId } from '../../../../shared/model/identity.js';
+import { newRunId, type RunId } from '../../../../shared/model/identity.ts';
 import {
   failure,
   provisioned,
   SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { boot, gone, identity, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { ProvisionedEvent } from '../../model/node-event.js';
-import type { RecordedRun } from '../../model/node-record.js';
-import type { Outcome } from '../../model/outcome.js';
-import { isOwnRunId, newMarkedRunId } from '../../model/run-id.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, gone, identity, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { ProvisionedEvent } from '../../model/node-event.ts';
+import type { RecordedRun } from '../../model/node-record.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import { isOwnRunId, newMarkedRunId } from '../../model/run-id.ts';
 
 const a = identity('a');
 const deferred: Outcome = {

@@ -1,10 +1,10 @@
 // Decides which of a node's reports about a run are trusted, and emits NODE_CONFIRMED and NODE_RECONFIRMED.
 
-import { TtlCache } from '../../../../shared/async/ttl-cache.js';
-import { causes, findCause } from '../../../../shared/model/causes.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Binding } from '../../model/binding.js';
-import type { HostEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
+import { TtlCache } from '../../../../shared/async/ttl-cache.ts';
+import { causes, findCause } from '../../../../shared/model/causes.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { Binding } from '../../model/binding.ts';
+import type { HostEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.ts';
 import {
   awaitsResult,
   findRun,
@@ -12,13 +12,13 @@ import {
   type NodeRecord,
   type RecordedRun,
   type RecordOf,
-} from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { isOpenToReport } from '../../state/records/apply-run-event.js';
-import { problemsReported } from '../../state/records/changes.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Confirmations } from '../confirmations.js';
-import type { Verdict } from '../queue/scheduler.js';
+} from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { isOpenToReport } from '../../state/records/apply-run-event.ts';
+import { problemsReported } from '../../state/records/changes.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { Confirmations } from '../confirmations.ts';
+import type { Verdict } from '../queue/scheduler.ts';
 
 export interface ReportsOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly confirmations: Pick<Confirmations, 'handleReport' | 'cancel'>;

@@ -1,11 +1,11 @@
 // Passes the discovery watches' messages to the metrics, the staleness policy, the log, the enrolment switch and the intake.
 
-import type { NodeEvent } from '../../model/node-event.js';
-import { isCheckIn } from '../../model/node-event.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { StalenessPolicy } from '../queue/staleness.js';
-import type { SightingsOptions } from '../sightings/sightings.js';
-import { watchLog } from '../sightings/watch-log.js';
+import type { NodeEvent } from '../../model/node-event.ts';
+import { isCheckIn } from '../../model/node-event.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { StalenessPolicy } from '../queue/staleness.ts';
+import type { SightingsOptions } from '../sightings/sightings.ts';
+import { watchLog } from '../sightings/watch-log.ts';
 
 export interface WatchListenerOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly onEvent: (event: NodeEvent) => void;

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { newBootId, newRunId, parseIdentity } from '../../../../shared/model/identity.js';
-import { proof } from '../../../../shared/trust/proof.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { Caller } from '../../model/node-agent.js';
-import { CallerProof } from './caller-proof.js';
+import { newBootId, newRunId, parseIdentity } from '../../../../shared/model/identity.ts';
+import { proof } from '../../../../shared/trust/proof.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { Caller } from '../../model/node-agent.ts';
+import { CallerProof } from './caller-proof.ts';
 
 const certificate = 'ab'.repeat(32);
 

@@ -1,8 +1,8 @@
 // Caches the proof for a run's calls. The proof has no per-call input, so it is recomputed only when the
 // secret, identity, run, challenge or certificate changes.
 
-import { proof } from '../../../../shared/trust/proof.js';
-import type { Caller } from '../../model/node-agent.js';
+import { proof } from '../../../../shared/trust/proof.ts';
+import type { Caller } from '../../model/node-agent.ts';
 
 interface CachedProof {
   readonly caller: Caller;

@@ -4,9 +4,9 @@ import {
   type GetInventoryResponse,
   type IdentifyResponse,
   RunStage,
-} from '../../../../shared/gen/slipway/node/v1/node.js';
-import { pinMismatch } from '../../../../shared/grpc/client/node-credentials.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
+} from '../../../../shared/gen/slipway/node/v1/node.ts';
+import { pinMismatch } from '../../../../shared/grpc/client/node-credentials.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
 import {
   ReplyError,
   toCallFailure,
@@ -18,7 +18,7 @@ import {
   toNodeKey,
   toNodeToken,
   toRunStatus,
-} from './convert.js';
+} from './convert.ts';
 
 const identified: IdentifyResponse = {
   identity: 'N1.Example.net',

@@ -1,7 +1,7 @@
 // Converts node requests and replies between wire and domain types. Validates the format of every reply.
 
-import { architectures } from '../../../../shared/agent/state/managed-settings.js';
-import { messageOf } from '../../../../shared/errors.js';
+import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
+import { messageOf } from '../../../../shared/errors.ts';
 import {
   type ConfigureRequest,
   type ConfigureResponse,
@@ -14,26 +14,26 @@ import {
   type PrepareCertificatesResponse,
   type ReprovisionResponse,
   RunStage as WireStage,
-} from '../../../../shared/gen/slipway/node/v1/node.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { pinMismatch } from '../../../../shared/grpc/client/node-credentials.js';
-import { type RpcError, statusName } from '../../../../shared/grpc/errors.js';
+} from '../../../../shared/gen/slipway/node/v1/node.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { pinMismatch } from '../../../../shared/grpc/client/node-credentials.ts';
+import { type RpcError, statusName } from '../../../../shared/grpc/errors.ts';
 import {
   fromWireDigest,
   fromWireInstallation,
   fromWireServiceProblems,
   toWireCredentialList,
-} from '../../../../shared/grpc/installation.js';
-import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
-import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
-import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
-import { configurationDigest } from '../../../../shared/trust/digest.js';
-import { isLowOrder } from '../../../../shared/trust/low-order.js';
-import { verifyNodeKey } from '../../../../shared/trust/node-key.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { parseSshKey } from '../../../../shared/trust/ssh.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
-import type { Inventory } from '../../model/inventory.js';
+} from '../../../../shared/grpc/installation.ts';
+import { fromDuration, toDuration } from '../../../../shared/grpc/time.ts';
+import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
+import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.ts';
+import { configurationDigest } from '../../../../shared/trust/digest.ts';
+import { isLowOrder } from '../../../../shared/trust/low-order.ts';
+import { verifyNodeKey } from '../../../../shared/trust/node-key.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { parseSshKey } from '../../../../shared/trust/ssh.ts';
+import { TrustError } from '../../../../shared/trust/trust-error.ts';
+import type { Inventory } from '../../model/inventory.ts';
 import type {
   CallCode,
   CallFailure,
@@ -46,8 +46,8 @@ import type {
   RestartNotice,
   RunStage,
   RunStatus,
-} from '../../model/node-agent.js';
-import { maxVersionLength } from '../../model/release-version.js';
+} from '../../model/node-agent.ts';
+import { maxVersionLength } from '../../model/release-version.ts';
 
 /** A reply failed validation. The message describes the problem. */
 export class ReplyError extends Error {

@@ -2,27 +2,27 @@
 
 import type { Socket } from 'node:net';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
-import { nodeChannelOptions } from '../../../../shared/grpc/client/channel.js';
-import { DirectConnection } from '../../../../shared/grpc/client/direct/connection.js';
-import type { OpenSocket } from '../../../../shared/grpc/client/direct/transports.js';
+import { nodeChannelOptions } from '../../../../shared/grpc/client/channel.ts';
+import { DirectConnection } from '../../../../shared/grpc/client/direct/connection.ts';
+import type { OpenSocket } from '../../../../shared/grpc/client/direct/transports.ts';
 import {
   type ClientCertificateSource,
   insecureNodeCredentials,
   learningNodeCredentials,
   pinnedNodeCredentials,
-} from '../../../../shared/grpc/client/node-credentials.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import { AddressError, parseHostPort } from '../../../../shared/net/addresses.js';
-import { type Cidr, dialRefusal, sourceRefusal } from '../../../../shared/net/dial-policy.js';
-import { tunnelAuthority } from '../../../../shared/tunnel/protocol.js';
+} from '../../../../shared/grpc/client/node-credentials.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import { AddressError, parseHostPort } from '../../../../shared/net/addresses.ts';
+import { type Cidr, dialRefusal, sourceRefusal } from '../../../../shared/net/dial-policy.ts';
+import { tunnelAuthority } from '../../../../shared/tunnel/protocol.ts';
 import {
   type Dial,
   type FirstContact,
   type NodeAddress,
   type NodeAgent,
   NodeCallError,
-} from '../../model/node-agent.js';
-import { maxReplyBytes, NodeClient, type NodeClientOptions } from './node-client.js';
+} from '../../model/node-agent.ts';
+import { maxReplyBytes, NodeClient, type NodeClientOptions } from './node-client.ts';
 
 export interface DialerOptions extends NodeClientOptions {
   /** Networks that may be dialled. If empty, all except the always-blocked ranges are allowed. */

@@ -2,17 +2,17 @@
 // single attempt.
 
 import { Metadata } from '@grpc/grpc-js';
-import type { AgentRelease } from '../../../../shared/agent/state/managed-settings.js';
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { AgentRelease } from '../../../../shared/agent/state/managed-settings.ts';
+import type { Clock } from '../../../../shared/async/clock.ts';
 import {
   AgentReleaseServiceService,
   DownloadReleaseResponse,
-} from '../../../../shared/gen/slipway/node/v1/agent_release.js';
+} from '../../../../shared/gen/slipway/node/v1/agent_release.ts';
 import {
   GetHookOutputResponse,
   HookOutputServiceService,
-} from '../../../../shared/gen/slipway/node/v1/hook_output.js';
-import { GetJoinJwtResponse, JoinServiceService } from '../../../../shared/gen/slipway/node/v1/join.js';
+} from '../../../../shared/gen/slipway/node/v1/hook_output.ts';
+import { GetJoinJwtResponse, JoinServiceService } from '../../../../shared/gen/slipway/node/v1/join.ts';
 import {
   ConfigureResponse,
   GenerateCsrRequest,
@@ -28,24 +28,24 @@ import {
   ShutdownResponse,
   NodeAgentServiceService as service,
   UpdateReleaseResponse,
-} from '../../../../shared/gen/slipway/node/v1/node.js';
+} from '../../../../shared/gen/slipway/node/v1/node.ts';
 import {
   ApplyCaStatementsResponse,
   SiteCaServiceService,
-} from '../../../../shared/gen/slipway/node/v1/site_ca.js';
+} from '../../../../shared/gen/slipway/node/v1/site_ca.ts';
 import {
   ActivateCredentialResponse,
   GetTpmKeysResponse,
   TpmServiceService,
-} from '../../../../shared/gen/slipway/node/v1/tpm.js';
-import type { DirectConnection } from '../../../../shared/grpc/client/direct/connection.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
-import { toDuration } from '../../../../shared/grpc/time.js';
-import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { Inventory } from '../../model/inventory.js';
-import type { Configuration } from '../../model/node-agent.js';
+} from '../../../../shared/gen/slipway/node/v1/tpm.ts';
+import type { DirectConnection } from '../../../../shared/grpc/client/direct/connection.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.ts';
+import { toDuration } from '../../../../shared/grpc/time.ts';
+import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import type { Configuration } from '../../model/node-agent.ts';
 import {
   type CallCode,
   type Caller,
@@ -63,8 +63,8 @@ import {
   type RestartNotice,
   type RunStatus,
   type WantedKeys,
-} from '../../model/node-agent.js';
-import { CallerProof } from './caller-proof.js';
+} from '../../model/node-agent.ts';
+import { CallerProof } from './caller-proof.ts';
 import {
   ReplyError,
   toCallFailure,
@@ -78,7 +78,7 @@ import {
   toNodeToken,
   toRestartNotice,
   toRunStatus,
-} from './convert.js';
+} from './convert.ts';
 
 /** The wire names of the agent's RPCs. */
 export type NodeRpc =

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { PresenceProbe } from './presence.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { PresenceProbe } from './presence.ts';
 
 test('expects a node while an instance is silent or has just left, unless the node has been away for hours', async () => {
   const clock = new FakeClock();

@@ -1,12 +1,12 @@
 // Finds out whether enrolled nodes can be called, and calls in those that only check in.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import { maxWantedNodes, type Presence } from '../../../../shared/tunnel/protocol.js';
-import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { CallInAnswer, InstanceCapacity, Tunnels, WantedNode } from './tunnels.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import { maxWantedNodes, type Presence } from '../../../../shared/tunnel/protocol.ts';
+import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { CallInAnswer, InstanceCapacity, Tunnels, WantedNode } from './tunnels.ts';
 
 /** A WAITING node has checked in, but discovery has no place for its stream. */
 export type NodePresence = Presence | 'WAITING';

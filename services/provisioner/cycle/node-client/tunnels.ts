@@ -2,23 +2,23 @@
 
 import type { Socket } from 'node:net';
 import { type ChannelCredentials, type ServiceError, status } from '@grpc/grpc-js';
-import { sleep } from '../../../../shared/async/clock.js';
+import { sleep } from '../../../../shared/async/clock.ts';
 import {
   type CallInNodesResponse,
   FrameType,
   NodeTunnelServiceClient,
   type OpenTunnelResponse,
   type TunnelTarget,
-} from '../../../../shared/gen/slipway/discovery/v1/call_home.js';
-import { callUnary } from '../../../../shared/grpc/client/call.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { fromServiceError, RpcError } from '../../../../shared/grpc/errors.js';
-import { fromDuration, toDuration } from '../../../../shared/grpc/time.js';
-import { ClientPool } from '../../../../shared/tunnel/client-pool.js';
-import { TunnelSocket } from '../../../../shared/tunnel/tunnel-socket.js';
-import type { NodeAddress } from '../../model/node-agent.js';
-import type { Runtime } from '../../model/runtime.js';
-import { instanceChannelOptions } from '../sightings/instance-channel.js';
+} from '../../../../shared/gen/slipway/discovery/v1/call_home.ts';
+import { callUnary } from '../../../../shared/grpc/client/call.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { fromServiceError, RpcError } from '../../../../shared/grpc/errors.ts';
+import { fromDuration, toDuration } from '../../../../shared/grpc/time.ts';
+import { ClientPool } from '../../../../shared/tunnel/client-pool.ts';
+import { TunnelSocket } from '../../../../shared/tunnel/tunnel-socket.ts';
+import type { NodeAddress } from '../../model/node-agent.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { instanceChannelOptions } from '../sightings/instance-channel.ts';
 
 /** A watched discovery instance. */
 export interface DiscoveryInstance {

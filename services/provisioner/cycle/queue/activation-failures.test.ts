@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
 import {
   failure,
   intervalMs,
   provisioned,
   SchedulerHarness,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { gone, identity, node, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { Sighting } from '../../model/node-event.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { gone, identity, node, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { Sighting } from '../../model/node-event.ts';
 
 const name = identity('a');
 

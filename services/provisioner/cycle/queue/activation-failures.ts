@@ -1,13 +1,13 @@
 // Handles the activation failures that sightings carry: counts each one once, emits ACTIVATION_FAILED and
 // starts the node's backoff.
 
-import type { BootId, RunId } from '../../../../shared/model/identity.js';
-import type { Sighting } from '../../model/node-event.js';
-import { awaitsResult, findRun, type RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { activationBackoffMs, type DispositionPolicy } from './disposition.js';
-import type { Enqueuer } from './enqueuer.js';
-import type { Host } from './host.js';
+import type { BootId, RunId } from '../../../../shared/model/identity.ts';
+import type { Sighting } from '../../model/node-event.ts';
+import { awaitsResult, findRun, type RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { activationBackoffMs, type DispositionPolicy } from './disposition.ts';
+import type { Enqueuer } from './enqueuer.ts';
+import type { Host } from './host.ts';
 
 export interface ActivationFailuresOptions extends Pick<Runtime, 'random' | 'events'> {
   readonly recordOf: RecordOf;

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { everyEventType } from '../../../../test/support/node-events.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import { type Action, type AdmissionState, admission, classifyEvent } from './admission.js';
-import type { BootRelation } from './boots.js';
+import { everyEventType } from '../../../../test/support/node-events.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import { type Action, type AdmissionState, admission, classifyEvent } from './admission.ts';
+import type { BootRelation } from './boots.ts';
 
 type EventType = NodeEvent['type'];
 

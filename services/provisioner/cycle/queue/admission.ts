@@ -1,8 +1,8 @@
 // The admission table: the action that each category of node event causes for a host in each state. The table and the
 // classifier are pure; scheduler.ts executes the actions.
 
-import type { NodeEvent } from '../../model/node-event.js';
-import type { BootRelation } from './boots.js';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { BootRelation } from './boots.ts';
 
 export const hostStates = ['QUEUED', 'RUNNING', 'HELD', 'BACKING_OFF'] as const;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { boot } from '../../../../test/support/node-events.js';
-import { Boots } from './boots.js';
+import { boot } from '../../../../test/support/node-events.ts';
+import { Boots } from './boots.ts';
 
 describe('Boots', () => {
   it('treats a boot as new only once', () => {

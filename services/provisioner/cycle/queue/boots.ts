@@ -1,6 +1,6 @@
 // Tracks a node's recent boots, so that a late event from a replaced boot is not mistaken for a new boot.
 
-import type { BootId } from '../../../../shared/model/identity.js';
+import type { BootId } from '../../../../shared/model/identity.ts';
 
 /** How a boot relates to the boots that a host has seen. */
 export type BootRelation = 'CURRENT' | 'REPLACED' | 'NEW';

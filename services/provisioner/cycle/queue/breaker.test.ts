@@ -1,10 +1,10 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { newRunId, type RunId } from '../../../../shared/model/identity.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import type { HelperFailure } from '../run/helper-breaker.js';
-import { Breaker } from './breaker.js';
+import { newRunId, type RunId } from '../../../../shared/model/identity.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import type { HelperFailure } from '../run/helper-breaker.ts';
+import { Breaker } from './breaker.ts';
 
 const failure: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' };
 const cancelled = { kind: 'CANCELLED', cause: 'BREAKER' };

@@ -5,11 +5,11 @@
 // each backoff, one host runs as a probe. Once the helper answers a probe, the breaker closes and all workers start
 // again.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import type { RunId } from '../../../../shared/model/identity.js';
-import type { HelperFailureReason, Outcome } from '../../model/outcome.js';
-import type { Runtime } from '../../model/runtime.js';
-import { cancelledByBreaker, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import type { HelperFailureReason, Outcome } from '../../model/outcome.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { cancelledByBreaker, type HelperBreaker, type HelperFailure } from '../run/helper-breaker.ts';
 
 export interface BreakerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   /** The number of consecutive failures that opens the breaker; at least 1. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Outcome } from '../../model/outcome.js';
+import type { Outcome } from '../../model/outcome.ts';
 import {
   afterRun,
   type DispositionPolicy,
@@ -7,7 +7,7 @@ import {
   loopBackoffMs,
   type NextState,
   streakEffect,
-} from './disposition.js';
+} from './disposition.ts';
 
 const policy: DispositionPolicy = { holdMs: 45_000, backoffMaxMs: 600_000, intervalMs: 60_000 };
 const middle = () => 0.5;

@@ -1,10 +1,10 @@
 // Pure functions that decide a host's next state, and its backoff, from the outcome of its run.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import type { Random } from '../../../../shared/async/random.js';
-import { deferrals } from '../../../../shared/model/causes.js';
-import { loopThreshold } from '../../model/node-past.js';
-import { maxDeferralMs, type Outcome } from '../../model/outcome.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import type { Random } from '../../../../shared/async/random.ts';
+import { deferrals } from '../../../../shared/model/causes.ts';
+import { loopThreshold } from '../../model/node-past.ts';
+import { maxDeferralMs, type Outcome } from '../../model/outcome.ts';
 
 /** Returns the effect of an outcome on the node's streak of consecutive failures. */
 export function streakEffect(outcome: Outcome): 'ADDS' | 'ENDS' | 'KEEPS' {

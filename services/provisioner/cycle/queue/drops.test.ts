@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { Drops } from './drops.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { Drops } from './drops.ts';
 
 describe('dropped hosts', () => {
   it('are all counted, and reported with examples at most once per second', async () => {

@@ -1,8 +1,8 @@
 // Counts hosts that were dropped because the queue was full, and emits at most one HOST_DROPPED event per second.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { EventSink } from '../../model/event.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { EventSink } from '../../model/event.ts';
 
 const minReportIntervalMs = 1_000;
 const maxExamples = 10;

@@ -1,9 +1,9 @@
 // Queues hosts on admission and when a hold or backoff ends. A wait in the node's record, or a provisioning loop,
 // delays the host first.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { inventoryTtlIntervals } from '../../model/inventory.js';
-import type { SightedNode } from '../../model/node-event.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { inventoryTtlIntervals } from '../../model/inventory.ts';
+import type { SightedNode } from '../../model/node-event.ts';
 import {
   backoffLeftMs,
   holdLeftMs,
@@ -11,13 +11,13 @@ import {
   loopThreshold,
   loopWindowMs,
   recentReturns,
-} from '../../model/node-past.js';
-import type { RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { type DispositionPolicy, loopBackoffMs } from './disposition.js';
-import { type Host, newHost } from './host.js';
-import type { Hosts } from './hosts.js';
-import type { StalenessPolicy } from './staleness.js';
+} from '../../model/node-past.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { type DispositionPolicy, loopBackoffMs } from './disposition.ts';
+import { type Host, newHost } from './host.ts';
+import type { Hosts } from './hosts.ts';
+import type { StalenessPolicy } from './staleness.ts';
 
 export interface EnqueuerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly hosts: Hosts;

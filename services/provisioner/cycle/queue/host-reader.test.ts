@@ -4,10 +4,10 @@ import {
   intervalMs,
   provisioned,
   SchedulerHarness,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { gone, identity, sighted } from '../../../../test/support/node-events.js';
-import type { HostState } from './admission.js';
-import type { HostQuery, HostView } from './host-reader.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { gone, identity, sighted } from '../../../../test/support/node-events.ts';
+import type { HostState } from './admission.ts';
+import type { HostQuery, HostView } from './host-reader.ts';
 
 const all: HostQuery = { after: '', prefix: '', states: undefined, size: 1_000 };
 

@@ -1,13 +1,13 @@
 // Read-only snapshots of hosts, with times converted to Unix milliseconds.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { SightedNode } from '../../model/node-event.js';
-import type { RunProgress } from '../run/progress.js';
-import type { HostState } from './admission.js';
-import type { Host } from './host.js';
-import type { Hosts } from './hosts.js';
-import type { StalenessPolicy } from './staleness.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import type { RunProgress } from '../run/progress.ts';
+import type { HostState } from './admission.ts';
+import type { Host } from './host.ts';
+import type { Hosts } from './hosts.ts';
+import type { StalenessPolicy } from './staleness.ts';
 
 /** A host's active run. */
 export interface RunView {

@@ -1,10 +1,10 @@
 // A host: the scheduling state of one node, from admission until it is released.
 
-import type { Timer } from '../../../../shared/async/clock.js';
-import type { BootId, Identity } from '../../../../shared/model/identity.js';
-import type { HostEvent, SightedNode } from '../../model/node-event.js';
-import type { Fetched, RunInProgress } from '../run/run.js';
-import { Boots } from './boots.js';
+import type { Timer } from '../../../../shared/async/clock.ts';
+import type { BootId, Identity } from '../../../../shared/model/identity.ts';
+import type { HostEvent, SightedNode } from '../../model/node-event.ts';
+import type { Fetched, RunInProgress } from '../run/run.ts';
+import { Boots } from './boots.ts';
 
 /** The end of a hold or a backoff. */
 export interface Deadline {

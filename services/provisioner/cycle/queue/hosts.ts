@@ -6,16 +6,16 @@
 // interruption, or released. For example, a provisioned node is HELD for `hold` and then released. admission.ts maps
 // each state and event to an action. disposition.ts maps a run's outcome to the next state.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { BTree } from '../../../../shared/btree.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { EventSink, QueueCause, ReleaseCause } from '../../model/event.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { RunInProgress } from '../run/run.js';
-import type { HostState } from './admission.js';
-import { Drops } from './drops.js';
-import type { Deadline, Host, HostStateData } from './host.js';
-import { RunQueue } from './run-queue.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { BTree } from '../../../../shared/btree.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { EventSink, QueueCause, ReleaseCause } from '../../model/event.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { RunInProgress } from '../run/run.ts';
+import type { HostState } from './admission.ts';
+import { Drops } from './drops.ts';
+import type { Deadline, Host, HostStateData } from './host.ts';
+import { RunQueue } from './run-queue.ts';
 
 const releaseMessages: Readonly<Record<ReleaseCause, string>> = {
   HOLD_OVER: 'the hold expired; the next sighting admits the node again',

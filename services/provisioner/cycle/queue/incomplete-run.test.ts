@@ -4,8 +4,8 @@ import {
   intervalMs,
   provisioned,
   SchedulerHarness,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { provisionedEvent, sighted } from '../../../../test/support/node-events.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
 
 const restartUnsettled = { kind: 'PROVISIONED', unsettled: true } as const;
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { LinkedList } from './linked-list.js';
+import { LinkedList } from './linked-list.ts';
 
 describe('a linked list', () => {
   it('keeps insertion order and omits removed values', () => {

@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
 import {
   failure,
   intervalMs,
   provisioned,
   SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
 import {
   boot,
   gone,
@@ -14,10 +14,10 @@ import {
   node,
   provisionedEvent,
   sighted,
-} from '../../../../test/support/node-events.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { HostState } from './admission.js';
-import type { ProvisionParams } from './operator-requests.js';
+} from '../../../../test/support/node-events.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { HostState } from './admission.ts';
+import type { ProvisionParams } from './operator-requests.ts';
 
 const a = identity('a');
 const elsewhere = { address: '198.51.100.7:7430', discovery: 'operator', epoch: '' };

@@ -1,13 +1,13 @@
 // Applies operator requests to the scheduler: provision a host now, or release it.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { EventOf } from '../../model/event.js';
-import type { SightedNode } from '../../model/node-event.js';
-import type { OutcomeKind } from '../../model/outcome.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { HostState } from './admission.js';
-import { type Host, newHost, type OperatorRequest, recordIdentified } from './host.js';
-import type { Hosts } from './hosts.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { EventOf } from '../../model/event.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import type { OutcomeKind } from '../../model/outcome.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { HostState } from './admission.ts';
+import { type Host, newHost, type OperatorRequest, recordIdentified } from './host.ts';
+import type { Hosts } from './hosts.ts';
 
 export interface OperatorRequestsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly hosts: Hosts;

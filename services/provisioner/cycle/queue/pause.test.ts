@@ -2,11 +2,11 @@ import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promis
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import { PauseFile } from '../../state/store/local/pause-file.js';
-import type { PauseStore } from '../../state/store/pause-store.js';
-import { OperatorPause, PauseNotKeptError } from './pause.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import { PauseFile } from '../../state/store/local/pause-file.ts';
+import type { PauseStore } from '../../state/store/pause-store.ts';
+import { OperatorPause, PauseNotKeptError } from './pause.ts';
 
 let folder: string;
 let sink: RecordingSink;

@@ -1,9 +1,9 @@
 // The operator's pause, persisted so that it survives a restart. In a cluster, it follows the shared store.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { PauseRecord, PauseStore } from '../../state/store/pause-store.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { PauseRecord, PauseStore } from '../../state/store/pause-store.ts';
 
 export interface PauseOptions extends Pick<Runtime, 'clock' | 'events' | 'signal'> {
   readonly store: PauseStore;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { Queue } from './queue.js';
+import { Queue } from './queue.ts';
 
 function takeAll(queue: Queue<string>): string[] {
   const taken: string[] = [];

@@ -1,7 +1,7 @@
 // A fair queue: FIFO up to half full, and round-robin by source above that, so that one source cannot starve the
 // others. Push, take and remove run in constant time.
 
-import { LinkedList, type ListNode } from './linked-list.js';
+import { LinkedList, type ListNode } from './linked-list.ts';
 
 interface Source<T> {
   readonly name: string;

@@ -1,21 +1,21 @@
 // Handles the end of a run: emits RUN_FINISHED and moves the host to its next state.
 
-import type { BootId } from '../../../../shared/model/identity.js';
-import { loopThreshold, loopWindowMs, recentReturns } from '../../model/node-past.js';
-import type { RecordedRun, RecordOf } from '../../model/node-record.js';
-import type { Outcome } from '../../model/outcome.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { RunResult } from '../run/run.js';
+import type { BootId } from '../../../../shared/model/identity.ts';
+import { loopThreshold, loopWindowMs, recentReturns } from '../../model/node-past.ts';
+import type { RecordedRun, RecordOf } from '../../model/node-record.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { RunResult } from '../run/run.ts';
 import {
   afterRun,
   type DispositionPolicy,
   type FailureHistory,
   type NextState,
   streakEffect,
-} from './disposition.js';
-import type { Enqueuer } from './enqueuer.js';
-import { type Host, learnBootOfRun } from './host.js';
-import type { Hosts } from './hosts.js';
+} from './disposition.ts';
+import type { Enqueuer } from './enqueuer.ts';
+import { type Host, learnBootOfRun } from './host.ts';
+import type { Hosts } from './hosts.ts';
 
 export interface RunCompletionOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   readonly hosts: Hosts;

@@ -1,8 +1,8 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { node } from '../../../../test/support/node-events.js';
-import { type Host, newHost } from './host.js';
-import { RunQueue } from './run-queue.js';
+import { node } from '../../../../test/support/node-events.ts';
+import { type Host, newHost } from './host.ts';
+import { RunQueue } from './run-queue.ts';
 
 function host(name: string, source = '192.0.2.1'): Host {
   return newHost({ ...node(name), address: `${source}:7430` }, 0);

@@ -1,7 +1,7 @@
 // The queue of hosts that wait for a run. Hosts from interrupted runs go first, in their original order.
 
-import { type Host, sourceOf } from './host.js';
-import { Queue } from './queue.js';
+import { type Host, sourceOf } from './host.ts';
+import { Queue } from './queue.ts';
 
 export class RunQueue {
   readonly #limit: number;

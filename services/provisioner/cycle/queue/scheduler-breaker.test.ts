@@ -1,16 +1,16 @@
 // Tests how the helper's circuit breaker affects the scheduler.
 
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import type { FakeRun } from '../../../../test/support/fakes/fake-runs.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import type { FakeRun } from '../../../../test/support/fakes/fake-runs.ts';
 import {
   failure,
   provisioned,
   SchedulerHarness,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { sighted } from '../../../../test/support/node-events.js';
-import type { Outcome } from '../../model/outcome.js';
-import type { HelperFailure } from '../run/helper-breaker.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { sighted } from '../../../../test/support/node-events.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import type { HelperFailure } from '../run/helper-breaker.ts';
 
 const helperFailed: HelperFailure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' };
 const cancelled = (cause: 'BREAKER' | 'PAUSED'): Outcome => ({ kind: 'CANCELLED', cause });

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.js';
+import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.ts';
 import {
   failure,
   intervalMs,
   provisioned,
   SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { boot, gone, sighted } from '../../../../test/support/node-events.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, gone, sighted } from '../../../../test/support/node-events.ts';
 
 describe('a failing host', () => {
   it('is released and readmitted twice, then backs off', async () => {

@@ -3,9 +3,9 @@ import {
   intervalMs,
   provisioned,
   SchedulerHarness,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { boot, gone, node, sighted } from '../../../../test/support/node-events.js';
-import type { Outcome, UpgradeFailureReason } from '../../model/outcome.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, gone, node, sighted } from '../../../../test/support/node-events.ts';
+import type { Outcome, UpgradeFailureReason } from '../../model/outcome.ts';
 
 function upgraded(from = '1.0', to = '2.0'): Outcome {
   return { kind: 'UPGRADED', from, to };

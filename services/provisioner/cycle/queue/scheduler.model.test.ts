@@ -3,11 +3,11 @@
 
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import type { FakeRun } from '../../../../test/support/fakes/fake-runs.js';
-import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
-import { gone, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
-import type { Outcome } from '../../model/outcome.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import type { FakeRun } from '../../../../test/support/fakes/fake-runs.ts';
+import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { gone, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
+import type { Outcome } from '../../model/outcome.ts';
 
 const workers = 2;
 const queueLimit = 3;

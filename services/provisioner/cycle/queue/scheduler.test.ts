@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
 import {
   provisioned,
   SchedulerHarness,
   supersededByBoot,
-} from '../../../../test/support/harnesses/scheduler-harness.js';
-import { boot, gone, node, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
+} from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { boot, gone, node, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
 
 describe('admission', () => {
   it('runs a sighted node once, however often it is sighted', () => {

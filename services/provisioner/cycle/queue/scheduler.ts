@@ -1,25 +1,25 @@
 // Applies node events to hosts through the admission table, and schedules runs on the workers.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { findCause } from '../../../../shared/model/causes.js';
-import type { BootId, Identity } from '../../../../shared/model/identity.js';
-import type { ReleaseCause } from '../../model/event.js';
-import type { HostEvent } from '../../model/node-event.js';
-import { isUpgradedBoot } from '../../model/node-past.js';
-import { lastFinishedRun, type RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { StartRun } from '../run/run.js';
-import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.js';
-import { type Action, admission, classifyEvent, type HostState } from './admission.js';
-import type { Breaker } from './breaker.js';
-import { Enqueuer, type EnqueuerOptions } from './enqueuer.js';
-import { type Host, learnBootOfRun, recordEvent } from './host.js';
-import { HostReader, type HostView } from './host-reader.js';
-import { Hosts } from './hosts.js';
-import { OperatorRequests } from './operator-requests.js';
-import { RunCompletionHandler } from './run-completion.js';
-import type { StalenessPolicy } from './staleness.js';
-import { Workers } from './workers.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { findCause } from '../../../../shared/model/causes.ts';
+import type { BootId, Identity } from '../../../../shared/model/identity.ts';
+import type { ReleaseCause } from '../../model/event.ts';
+import type { HostEvent } from '../../model/node-event.ts';
+import { isUpgradedBoot } from '../../model/node-past.ts';
+import { lastFinishedRun, type RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { StartRun } from '../run/run.ts';
+import { type ActivationFailuresOptions, handleActivationFailure } from './activation-failures.ts';
+import { type Action, admission, classifyEvent, type HostState } from './admission.ts';
+import type { Breaker } from './breaker.ts';
+import { Enqueuer, type EnqueuerOptions } from './enqueuer.ts';
+import { type Host, learnBootOfRun, recordEvent } from './host.ts';
+import { HostReader, type HostView } from './host-reader.ts';
+import { Hosts } from './hosts.ts';
+import { OperatorRequests } from './operator-requests.ts';
+import { RunCompletionHandler } from './run-completion.ts';
+import type { StalenessPolicy } from './staleness.ts';
+import { Workers } from './workers.ts';
 
 export interface SchedulerOptions extends Pick<Runtime, 'clock' | 'random' | 'events'> {
   /** The maximum number of concurrent runs. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { StalenessPolicy } from './staleness.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { StalenessPolicy } from './staleness.ts';
 
 const interval = 60_000;
 

@@ -1,6 +1,6 @@
 // Decides whether a sighting is too old to act on, using the provisioner's monotonic clock.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
 
 /** A node is stale once it has not been sighted for more than this many intervals. */
 export const staleAfterIntervals = 2;

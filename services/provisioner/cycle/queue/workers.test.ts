@@ -1,14 +1,14 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { FakeRuns } from '../../../../test/support/fakes/fake-runs.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import { node } from '../../../../test/support/node-events.js';
-import type { RunResult } from '../run/run.js';
-import { Breaker } from './breaker.js';
-import { type Host, newHost } from './host.js';
-import { Hosts } from './hosts.js';
-import { StalenessPolicy } from './staleness.js';
-import { Workers } from './workers.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { FakeRuns } from '../../../../test/support/fakes/fake-runs.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import { node } from '../../../../test/support/node-events.ts';
+import type { RunResult } from '../run/run.ts';
+import { Breaker } from './breaker.ts';
+import { type Host, newHost } from './host.ts';
+import { Hosts } from './hosts.ts';
+import { StalenessPolicy } from './staleness.ts';
+import { Workers } from './workers.ts';
 
 const intervalMs = 60_000;
 

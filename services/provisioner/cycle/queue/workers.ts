@@ -1,15 +1,15 @@
 // The worker pool: dequeues hosts, checks that each still needs a run, and limits the number of concurrent runs.
 
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import { incompleteRun, recentFailures, upgradedFrom } from '../../model/node-past.js';
-import type { RecordedRun, RecordOf } from '../../model/node-record.js';
-import type { Interruption, Outcome } from '../../model/outcome.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { RunInProgress, RunResult, StartRun } from '../run/run.js';
-import type { Breaker } from './breaker.js';
-import type { Host } from './host.js';
-import type { Hosts } from './hosts.js';
-import { type StalenessPolicy, staleAfterIntervals } from './staleness.js';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import { incompleteRun, recentFailures, upgradedFrom } from '../../model/node-past.ts';
+import type { RecordedRun, RecordOf } from '../../model/node-record.ts';
+import type { Interruption, Outcome } from '../../model/outcome.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { RunInProgress, RunResult, StartRun } from '../run/run.ts';
+import type { Breaker } from './breaker.ts';
+import type { Host } from './host.ts';
+import type { Hosts } from './hosts.ts';
+import { type StalenessPolicy, staleAfterIntervals } from './staleness.ts';
 
 export interface WorkersOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly workers: number;

@@ -5,11 +5,11 @@
 // For example, a pause during the helper's call ends the run as CANCELLED. The same pause just after Configure was sent
 // has no effect, and the run goes on to Restart, because the node would otherwise stay configured without a restart.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import type { StepName } from '../../model/event.js';
-import type { Interruption, Outcome } from '../../model/outcome.js';
-import { cancelledByBreaker } from './helper-breaker.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import type { StepName } from '../../model/event.ts';
+import type { Interruption, Outcome } from '../../model/outcome.ts';
+import { cancelledByBreaker } from './helper-breaker.ts';
 
 /**
  * The fraction of the shutdown grace period by which each step must finish. The rest is for later steps and

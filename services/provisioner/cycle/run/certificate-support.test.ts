@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseReply } from '../../content/helper/reply.js';
-import { configurationRefusal } from './decision.js';
+import { parseReply } from '../../content/helper/reply.ts';
+import { configurationRefusal } from './decision.ts';
 
 test('a certificate alone is a configuration, but only for an agent that supports it', () => {
   const reply = parseReply('{"issue_certificate": {"ssh": true}}');

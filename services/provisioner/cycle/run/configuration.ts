@@ -2,11 +2,11 @@
 // bytes.
 
 import { randomBytes } from 'node:crypto';
-import type { CredentialList } from '../../../../shared/model/installation.js';
-import type { IssuedCertificates } from '../../model/certificate-request.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { Configuration } from '../../model/node-agent.js';
-import { valuesForAgent } from './secret-values.js';
+import type { CredentialList } from '../../../../shared/model/installation.ts';
+import type { IssuedCertificates } from '../../model/certificate-request.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { Configuration } from '../../model/node-agent.ts';
+import { valuesForAgent } from './secret-values.ts';
 
 /** The server token and encrypted key issued to a node. */
 export interface IssuedCredentials {

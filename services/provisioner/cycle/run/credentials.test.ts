@@ -1,16 +1,16 @@
 import { createPrivateKey, generateKeyPairSync } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { decryptKey, sharedSecret } from '../../../../shared/trust/key-transfer.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { createServerTokenIssuer, verifyServerToken } from '../../../../shared/trust/server-token.js';
-import { makeCsr } from '../../../../test/support/csr-maker.js';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import { status, timedOut } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness, type RunHarnessOptions } from '../../../../test/support/harnesses/run-harness.js';
-import { SiteKeys } from '../../../../test/support/site-keys.js';
-import { encodeInput } from '../../content/helper/input.js';
-import type { RunResult } from './run.js';
+import { decryptKey, sharedSecret } from '../../../../shared/trust/key-transfer.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { createServerTokenIssuer, verifyServerToken } from '../../../../shared/trust/server-token.ts';
+import { makeCsr } from '../../../../test/support/csr-maker.ts';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import { status, timedOut } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness, type RunHarnessOptions } from '../../../../test/support/harnesses/run-harness.ts';
+import { SiteKeys } from '../../../../test/support/site-keys.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import type { RunResult } from './run.ts';
 
 const site = new SiteKeys();
 const pkcs1 = new Secret(

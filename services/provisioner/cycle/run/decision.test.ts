@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
-import { makeCertificate } from '../../../../test/support/certificates.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import type { HelperReply } from '../../model/helper.js';
-import { type Decision, type DecisionContext, decide } from './decision.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { TrustError } from '../../../../shared/trust/trust-error.ts';
+import { makeCertificate } from '../../../../test/support/certificates.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import { type Decision, type DecisionContext, decide } from './decision.ts';
 
 const publicKeys = { nodeEcdhPublic: Buffer.alloc(32, 1), provisionerEcdhPublic: Buffer.alloc(32, 2) };
 const context: DecisionContext = {

@@ -1,22 +1,22 @@
 // Pure functions that decide a run's next action from the helper's reply.
 
-import type { ManagedSettings } from '../../../../shared/agent/state/managed-settings.js';
-import { ignoreErrors } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { clip } from '../../../../shared/text.js';
-import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
-import { parseSuppliedKey } from '../../../../shared/trust/key-transfer.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
-import type { CertificateGuard } from '../../content/certificates/certificate-guard.js';
-import type { IssueFailure, Issuer } from '../../content/certificates/issuer.js';
-import { type ExpiryRule, serverClaimsOf } from '../../content/tokens/server-claims.js';
-import type { HelperReply, NodeSupport } from '../../model/helper.js';
-import { maxConsecutiveUpgrades } from '../../model/node-past.js';
-import { type Outcome, refusalReason } from '../../model/outcome.js';
-import { isSameRelease, maxVersionLength } from '../../model/release-version.js';
-import type { EncryptedKey } from './configuration.js';
+import type { ManagedSettings } from '../../../../shared/agent/state/managed-settings.ts';
+import { ignoreErrors } from '../../../../shared/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { clip } from '../../../../shared/text.ts';
+import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.ts';
+import { parseSuppliedKey } from '../../../../shared/trust/key-transfer.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { ServerTokenClaims } from '../../../../shared/trust/server-token.ts';
+import { TrustError } from '../../../../shared/trust/trust-error.ts';
+import type { CertificateGuard } from '../../content/certificates/certificate-guard.ts';
+import type { IssueFailure, Issuer } from '../../content/certificates/issuer.ts';
+import { type ExpiryRule, serverClaimsOf } from '../../content/tokens/server-claims.ts';
+import type { HelperReply, NodeSupport } from '../../model/helper.ts';
+import { maxConsecutiveUpgrades } from '../../model/node-past.ts';
+import { type Outcome, refusalReason } from '../../model/outcome.ts';
+import { isSameRelease, maxVersionLength } from '../../model/release-version.ts';
+import type { EncryptedKey } from './configuration.ts';
 
 export interface CredentialsContext {
   readonly identity: string;

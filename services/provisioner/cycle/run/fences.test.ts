@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { maxFence } from '../../../../shared/grpc/node-metadata.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { status } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { Fences } from './fences.js';
+import { maxFence } from '../../../../shared/grpc/node-metadata.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { status } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { Fences } from './fences.ts';
 
 const dayMs = 24 * 3_600_000;
 

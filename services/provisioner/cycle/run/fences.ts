@@ -1,6 +1,6 @@
 // Generates fences: increasing numbers with which a node rejects older runs of the same site.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
 
 /** Generates strictly increasing fences within one process. */
 export class Fences {

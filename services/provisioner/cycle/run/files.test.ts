@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { RunHarness, upgradeHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { toConfigureRequest } from '../node-client/convert.js';
+import { RunHarness, upgradeHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { toConfigureRequest } from '../node-client/convert.ts';
 
 const files = [{ path: '/etc/motd', content: Buffer.from('hello'), mode: 0o640, owner: 'root', group: '' }];
 

@@ -1,11 +1,11 @@
 // Tests how a run interacts with the helper's circuit breaker.
 
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import { status } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { HelperError } from '../../model/helper.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import { status } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { HelperError } from '../../model/helper.ts';
 
 const failure = { kind: 'FAILED', reason: 'HELPER_EXIT', message: 'exit code 3' } as const;
 const cancelledByBreaker = { kind: 'CANCELLED', cause: 'BREAKER' };

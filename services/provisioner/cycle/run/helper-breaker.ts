@@ -1,8 +1,8 @@
 // Defines a run's interface to the helper's circuit breaker. The run reports each helper result. The breaker
 // decides whether the helper may be called and whether a failure counts against the node.
 
-import type { RunId } from '../../../../shared/model/identity.js';
-import type { HelperFailureReason, Outcome } from '../../model/outcome.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import type { HelperFailureReason, Outcome } from '../../model/outcome.ts';
 
 /** The helper did not return a usable reply. */
 export interface HelperFailure {

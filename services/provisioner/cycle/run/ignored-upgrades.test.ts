@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { IgnoredUpgrades } from './ignored-upgrades.js';
-import type { RunResult } from './run.js';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { IgnoredUpgrades } from './ignored-upgrades.ts';
+import type { RunResult } from './run.ts';
 
 /** A node of version 1.0.0, with its record in memory and as last flushed. */
 class Site {

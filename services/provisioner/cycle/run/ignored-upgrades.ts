@@ -1,11 +1,11 @@
 // Records the upgrades that replies request while features.upgrades is off, and logs the first one.
 
-import type { HelperReply } from '../../model/helper.js';
-import { isSameRelease, maxVersionLength } from '../../model/release-version.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import { storableText } from '../../state/records/storable-text.js';
-import { versionProblem } from './decision.js';
-import { type ReplyObserver, type RunContext, required } from './run-context.js';
+import type { HelperReply } from '../../model/helper.ts';
+import { isSameRelease, maxVersionLength } from '../../model/release-version.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import { storableText } from '../../state/records/storable-text.ts';
+import { versionProblem } from './decision.ts';
+import { type ReplyObserver, type RunContext, required } from './run-context.ts';
 
 /** Provisioning runs, updates and renewals share one instance, so that a process logs one warning. */
 export class IgnoredUpgrades implements ReplyObserver {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import { dropped, refused, timedOut } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import type { Interruption } from '../../model/outcome.js';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import { dropped, refused, timedOut } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import type { Interruption } from '../../model/outcome.ts';
 
 const fail = { kind: 'FAIL', failure: dropped } as const;
 const hang = { kind: 'HANG' } as const;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { newBootId, newRunId } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
-import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.js';
-import { createConfirmationPoller, createIncumbentCheck } from './probe.js';
+import { newBootId, newRunId } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { createConfirmationPoller, createIncumbentCheck } from './probe.ts';
 
 function sighted(node: FakeNode) {
   return {

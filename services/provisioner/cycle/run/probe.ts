@@ -1,21 +1,21 @@
 // Calls nodes outside a run: checks that a boot is still alive, and polls for confirmations.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { sleep } from '../../../../shared/async/clock.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import { sleep } from '../../../../shared/async/clock.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
 import {
   type Dial,
   type NodeAddress,
   type NodeAgent,
   NodeCallError,
   type RunStatus,
-} from '../../model/node-agent.js';
-import type { SightedNode } from '../../model/node-event.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { PendingConfirmation, PollConfirmation } from '../confirmations.js';
-import { awaitsStream } from './retry/retry-policy.js';
-import { getRunStatus } from './retry/run-status.js';
-import { Session } from './session.js';
+} from '../../model/node-agent.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { PendingConfirmation, PollConfirmation } from '../confirmations.ts';
+import { awaitsStream } from './retry/retry-policy.ts';
+import { getRunStatus } from './retry/run-status.ts';
+import { Session } from './session.ts';
 
 export interface ProbeOptions {
   readonly dial: Dial;

@@ -1,10 +1,10 @@
 // Tests the progress that a run reports while it executes.
 
 import { describe, expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { status } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import type { RunProgress } from './progress.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { status } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import type { RunProgress } from './progress.ts';
 
 /** Executes a run and records its progress at the start, at every node call and at the end. */
 async function recordProgress(harness: RunHarness): Promise<[string, RunProgress][]> {

@@ -1,8 +1,8 @@
 // Records a run's current step and wait for status queries. It never affects the run itself.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { StepName } from '../../model/event.js';
-import type { NodeRpc } from '../node-client/node-client.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { StepName } from '../../model/event.ts';
+import type { NodeRpc } from '../node-client/node-client.ts';
 
 /** The thing that a run is waiting for. All times are monotonic milliseconds. */
 export type RunWait =

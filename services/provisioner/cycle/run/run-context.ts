@@ -1,40 +1,40 @@
 // Defines the settings, dependencies and state that a run's steps share, and helpers for reporting failures.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Credential, CredentialId, CredentialList } from '../../../../shared/model/installation.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { TokenVerifier } from '../../../../shared/trust/token-verifier.js';
-import type { CertificateGuard } from '../../content/certificates/certificate-guard.js';
-import type { Issuer } from '../../content/certificates/issuer.js';
-import type { DenyList } from '../../content/csr/deny-list.js';
-import type { SigningSource } from '../../content/tokens/signing.js';
-import type { IssuedCertificates } from '../../model/certificate-request.js';
-import type { Deliveries, Delivery } from '../../model/delivery.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
-import type { FailedAttempt, StepName } from '../../model/event.js';
-import { type Helper, type HelperInput, type HelperReply, supportOf } from '../../model/helper.js';
-import type { IncompleteState } from '../../model/incomplete-run.js';
-import type { Inventory } from '../../model/inventory.js';
-import type { VerifiedJoin } from '../../model/join.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { Credential, CredentialId, CredentialList } from '../../../../shared/model/installation.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { TokenVerifier } from '../../../../shared/trust/token-verifier.ts';
+import type { CertificateGuard } from '../../content/certificates/certificate-guard.ts';
+import type { Issuer } from '../../content/certificates/issuer.ts';
+import type { DenyList } from '../../content/csr/deny-list.ts';
+import type { SigningSource } from '../../content/tokens/signing.ts';
+import type { IssuedCertificates } from '../../model/certificate-request.ts';
+import type { Deliveries, Delivery } from '../../model/delivery.ts';
+import type { DeliveryMatch } from '../../model/delivery-match.ts';
+import type { FailedAttempt, StepName } from '../../model/event.ts';
+import { type Helper, type HelperInput, type HelperReply, supportOf } from '../../model/helper.ts';
+import type { IncompleteState } from '../../model/incomplete-run.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import type { VerifiedJoin } from '../../model/join.ts';
 import type {
   CertificateKeys,
   NodeAgent,
   NodeCsr,
   NodeDescription,
   NodeKey,
-} from '../../model/node-agent.js';
-import type { Outcome } from '../../model/outcome.js';
-import type { RunBindings } from '../../model/run-bindings.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { VerifiedTpm } from '../../model/tpm.js';
-import type { Span } from '../../model/trace.js';
-import type { Confirmations } from '../confirmations.js';
-import type { RunCancellation } from './cancellation.js';
-import type { IssuedCredentials } from './configuration.js';
-import type { HelperBreaker } from './helper-breaker.js';
-import type { Progress } from './progress.js';
-import type { Fetched, FetchedToken, RunTask } from './run.js';
-import type { Session } from './session.js';
+} from '../../model/node-agent.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import type { RunBindings } from '../../model/run-bindings.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { VerifiedTpm } from '../../model/tpm.ts';
+import type { Span } from '../../model/trace.ts';
+import type { Confirmations } from '../confirmations.ts';
+import type { RunCancellation } from './cancellation.ts';
+import type { IssuedCredentials } from './configuration.ts';
+import type { HelperBreaker } from './helper-breaker.ts';
+import type { Progress } from './progress.ts';
+import type { Fetched, FetchedToken, RunTask } from './run.ts';
+import type { Session } from './session.ts';
 
 export interface RunSettings {
   readonly identifyTimeoutMs: number;

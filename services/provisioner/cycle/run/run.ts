@@ -1,16 +1,16 @@
 // Defines the interface between the scheduler, which schedules runs, and a run, which executes the steps.
 
-import type { BootId, RunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { StepName } from '../../model/event.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import type { IncompleteState } from '../../model/incomplete-run.js';
-import type { Inventory } from '../../model/inventory.js';
-import type { IssuedCertificate } from '../../model/issued-certificate.js';
-import type { NodeKey } from '../../model/node-agent.js';
-import type { SightedNode } from '../../model/node-event.js';
-import type { Interruption, Outcome } from '../../model/outcome.js';
-import type { RunProgress } from './progress.js';
+import type { BootId, RunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { StepName } from '../../model/event.ts';
+import type { HelperInput, HelperReply } from '../../model/helper.ts';
+import type { IncompleteState } from '../../model/incomplete-run.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import type { IssuedCertificate } from '../../model/issued-certificate.ts';
+import type { NodeKey } from '../../model/node-agent.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import type { Interruption, Outcome } from '../../model/outcome.ts';
+import type { RunProgress } from './progress.ts';
 
 /** The result of GetJwt. */
 export interface FetchedToken {

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { newBootId, parseIdentity } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import { refused, status, timedOut } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { HelperError } from '../../model/helper.js';
+import { newBootId, parseIdentity } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import { refused, status, timedOut } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { HelperError } from '../../model/helper.ts';
 
 describe('a successful run', () => {
   it('executes the steps in order and ends PROVISIONED', async () => {

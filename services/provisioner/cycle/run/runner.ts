@@ -1,27 +1,27 @@
 // Executes a run's steps in order and turns every result, including an exception, into one outcome.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Rejection } from '../../model/binding.js';
-import { annotateIncomplete, incompleteStateOf } from '../../model/incomplete-run.js';
-import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.js';
-import type { Outcome } from '../../model/outcome.js';
-import type { Span, Tracer } from '../../model/trace.js';
-import { RunCancellation } from './cancellation.js';
-import type { Fences } from './fences.js';
-import { Progress } from './progress.js';
-import type { RunInProgress, RunResult, RunTask, StartRun } from './run.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { Rejection } from '../../model/binding.ts';
+import { annotateIncomplete, incompleteStateOf } from '../../model/incomplete-run.ts';
+import { type Dial, type NodeAgent, NodeCallError } from '../../model/node-agent.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import type { Span, Tracer } from '../../model/trace.ts';
+import { RunCancellation } from './cancellation.ts';
+import type { Fences } from './fences.ts';
+import { Progress } from './progress.ts';
+import type { RunInProgress, RunResult, RunTask, StartRun } from './run.ts';
 import {
   type RunContext,
   type RunDependencies,
   reportFailedAttempt,
   type StepResult,
   type VerdictResult,
-} from './run-context.js';
-import { certificatesAfter, credentialExpiry } from './sent-credentials.js';
-import { provisioningSteps, type Step } from './sequence.js';
-import { Session } from './session.js';
-import { endWithOutcome } from './spans.js';
-import { recheckRight, reject } from './steps/enrol.js';
+} from './run-context.ts';
+import { certificatesAfter, credentialExpiry } from './sent-credentials.ts';
+import { provisioningSteps, type Step } from './sequence.ts';
+import { Session } from './session.ts';
+import { endWithOutcome } from './spans.ts';
+import { recheckRight, reject } from './steps/enrol.ts';
 
 export interface RunnerDependencies extends RunDependencies, Pick<RunContext, 'update'> {
   readonly dial: Dial;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { parseReply } from '../../content/helper/reply.js';
-import { valuesForAgent } from './secret-values.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import { valuesForAgent } from './secret-values.ts';
 
 function isListed(value: string, content: string): boolean {
   const reply = parseReply(JSON.stringify({ files: [{ path: 'env', content }] }), { filesEnabled: true });

@@ -1,7 +1,7 @@
 // Decides whether Configure lists the values of a configuration's secrets, so that the agent can mask them.
 
-import { fitsSecretLimits, type NamedSecret } from '../../../../shared/model/node-files.js';
-import type { HelperReply } from '../../model/helper.js';
+import { fitsSecretLimits, type NamedSecret } from '../../../../shared/model/node-files.ts';
+import type { HelperReply } from '../../model/helper.ts';
 
 // Limits the cost of the search.
 /**

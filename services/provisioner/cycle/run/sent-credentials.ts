@@ -1,25 +1,25 @@
 // Determines which credentials a run sends, and when they expire.
 
-import { maxTimestampMs } from '../../../../shared/grpc/time.js';
+import { maxTimestampMs } from '../../../../shared/grpc/time.ts';
 import {
   type Credential,
   type CredentialId,
   type CredentialKind,
   credentialId,
   earliestExpiry,
-} from '../../../../shared/model/installation.js';
-import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
+} from '../../../../shared/model/installation.ts';
+import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.ts';
 import {
   type CertificateRequest,
   certificateRequest,
   tlsIdOf,
   tlsRequestsOf,
-} from '../../model/certificate-request.js';
-import { isUndated, skippedValidityMs } from '../../model/compat/older-agents.js';
-import { installedCertificates } from '../../model/delivery-match.js';
-import type { SentConfiguration } from '../../model/event.js';
-import { describeX509, type IssuedCertificate, inOrder } from '../../model/issued-certificate.js';
-import type { RunContext } from './run-context.js';
+} from '../../model/certificate-request.ts';
+import { isUndated, skippedValidityMs } from '../../model/compat/older-agents.ts';
+import { installedCertificates } from '../../model/delivery-match.ts';
+import type { SentConfiguration } from '../../model/event.ts';
+import { describeX509, type IssuedCertificate, inOrder } from '../../model/issued-certificate.ts';
+import type { RunContext } from './run-context.ts';
 
 /** Returns false if the run leaves this credential as it is. */
 export function replaces({ update }: RunContext, id: CredentialId): boolean {

@@ -1,25 +1,25 @@
 // Lists the steps of a run. A gate can skip a step, but the order never changes.
 
-import type { Rejection } from '../../model/binding.js';
-import type { StepName } from '../../model/event.js';
-import type { RunContext, RunFeatures, StepResult, VerdictResult } from './run-context.js';
-import { certificatesToIssue } from './sent-credentials.js';
-import { askAndNoteRefusal } from './steps/ask-helper.js';
-import { configure } from './steps/configure.js';
-import { downloadOrDefer, needsDownload } from './steps/download-release.js';
-import { enrol, usesNodeKey } from './steps/enrol.js';
-import { generateCsr } from './steps/generate-csr.js';
-import { generateKey } from './steps/generate-key.js';
-import { getInventory } from './steps/get-inventory.js';
-import { getJwt } from './steps/get-jwt.js';
-import { identify } from './steps/identify.js';
-import { issueCertificates } from './steps/issue-certificates.js';
-import { makeCredentials } from './steps/make-credentials.js';
-import { prepareCertificates } from './steps/prepare-certificates.js';
-import { restart } from './steps/restart.js';
-import { shutDown } from './steps/shut-down.js';
-import { storeDelivery } from './steps/store-delivery.js';
-import { updateRelease } from './steps/update-release.js';
+import type { Rejection } from '../../model/binding.ts';
+import type { StepName } from '../../model/event.ts';
+import type { RunContext, RunFeatures, StepResult, VerdictResult } from './run-context.ts';
+import { certificatesToIssue } from './sent-credentials.ts';
+import { askAndNoteRefusal } from './steps/ask-helper.ts';
+import { configure } from './steps/configure.ts';
+import { downloadOrDefer, needsDownload } from './steps/download-release.ts';
+import { enrol, usesNodeKey } from './steps/enrol.ts';
+import { generateCsr } from './steps/generate-csr.ts';
+import { generateKey } from './steps/generate-key.ts';
+import { getInventory } from './steps/get-inventory.ts';
+import { getJwt } from './steps/get-jwt.ts';
+import { identify } from './steps/identify.ts';
+import { issueCertificates } from './steps/issue-certificates.ts';
+import { makeCredentials } from './steps/make-credentials.ts';
+import { prepareCertificates } from './steps/prepare-certificates.ts';
+import { restart } from './steps/restart.ts';
+import { shutDown } from './steps/shut-down.ts';
+import { storeDelivery } from './steps/store-delivery.ts';
+import { updateRelease } from './steps/update-release.ts';
 
 export interface Step<Run = RunContext, Verdict = never> {
   /** Appears in events, metrics and traces. */

@@ -1,9 +1,9 @@
 // Holds the state with which a run authenticates its calls: run ID, fence, secret and the node's boot.
 
-import type { BootId, RunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { Caller, NodeDescription } from '../../model/node-agent.js';
-import { NodeCallError } from '../../model/node-agent.js';
+import type { BootId, RunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { Caller, NodeDescription } from '../../model/node-agent.ts';
+import { NodeCallError } from '../../model/node-agent.ts';
 
 export class Session {
   readonly runId: RunId;

@@ -1,7 +1,7 @@
 // Ends a run's spans with the codes that describe their results.
 
-import type { CallFailure } from '../../model/node-agent.js';
-import type { Span } from '../../model/trace.js';
+import type { CallFailure } from '../../model/node-agent.ts';
+import type { Span } from '../../model/trace.ts';
 
 /** Ends the span of a run, or of the step that ended it. */
 export function endWithOutcome(

@@ -1,13 +1,13 @@
 import { expect, it } from 'vitest';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
-import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.js';
-import { FakeRecords } from '../../../../test/support/fakes/fake-records.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { newMarkedRunId } from '../../model/run-id.js';
-import { hasServiceFinding, isUncheckedTarget, serviceProblemsOf } from '../../model/service-problems.js';
-import { Fences } from './fences.js';
-import { TargetChecks } from './target-checks.js';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { FakeNode } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { FakeRecords } from '../../../../test/support/fakes/fake-records.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { newMarkedRunId } from '../../model/run-id.ts';
+import { hasServiceFinding, isUncheckedTarget, serviceProblemsOf } from '../../model/service-problems.ts';
+import { Fences } from './fences.ts';
+import { TargetChecks } from './target-checks.ts';
 
 const minute = 60_000;
 

@@ -4,21 +4,21 @@
 // backup leaves one. The restored record then shows an earlier run without it. Such a record is marked as unchecked
 // until the node answers, and then keeps the event log's ID, so that only another restore repeats the check.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { type Dial, NodeCallError, type RunStatus } from '../../model/node-agent.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { isOwnRunId } from '../../model/run-id.js';
-import type { Runtime } from '../../model/runtime.js';
-import { isUncheckedTarget } from '../../model/service-problems.js';
-import { markedUnchecked, targetChecked, targetCheckFailed } from '../../state/records/changes.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Fences } from './fences.js';
-import { type NodeTask, NodeTasks, type TaskFailure } from './retry/node-tasks.js';
-import { getRunStatus } from './retry/run-status.js';
-import { Session } from './session.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import { type Dial, NodeCallError, type RunStatus } from '../../model/node-agent.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { isOwnRunId } from '../../model/run-id.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { isUncheckedTarget } from '../../model/service-problems.ts';
+import { markedUnchecked, targetChecked, targetCheckFailed } from '../../state/records/changes.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { Fences } from './fences.ts';
+import { type NodeTask, NodeTasks, type TaskFailure } from './retry/node-tasks.ts';
+import { getRunStatus } from './retry/run-status.ts';
+import { Session } from './session.ts';
 
 export interface TargetChecksOptions extends Pick<Runtime, 'clock' | 'random' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update'>;

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { TokenVerifier } from '../../../../shared/trust/token-verifier.js';
-import { helperReply } from '../../../../test/support/fakes/fake-helper.js';
-import { RunHarness } from '../../../../test/support/harnesses/run-harness.js';
-import { SiteKeys } from '../../../../test/support/site-keys.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { TokenVerifier } from '../../../../shared/trust/token-verifier.ts';
+import { helperReply } from '../../../../test/support/fakes/fake-helper.ts';
+import { RunHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import { SiteKeys } from '../../../../test/support/site-keys.ts';
 
 const site = new SiteKeys();
 

@@ -1,17 +1,17 @@
 // Checks a node's provisioning token against the current key, revocation list and secrets.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
 import {
   identityProblem,
   limitedTokenNeedsKey,
   type ProvisioningClaims,
   readProvisioningToken,
-} from '../../../../shared/trust/provisioning-token.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { TokenVerifier } from '../../../../shared/trust/token-verifier.js';
-import { TrustError } from '../../../../shared/trust/trust-error.js';
-import type { Outcome } from '../../model/outcome.js';
-import { type RunContext, required } from './run-context.js';
+} from '../../../../shared/trust/provisioning-token.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { TokenVerifier } from '../../../../shared/trust/token-verifier.ts';
+import { TrustError } from '../../../../shared/trust/trust-error.ts';
+import type { Outcome } from '../../model/outcome.ts';
+import { type RunContext, required } from './run-context.ts';
 
 type Failure = Extract<Outcome, { kind: 'FAILED' }>;
 

@@ -1,9 +1,9 @@
 import { createHash, createHmac } from 'node:crypto';
 import { describe, expect, it } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { dropped, refused, status } from '../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness, type RunHarnessOptions } from '../../../../test/support/harnesses/run-harness.js';
-import { SiteKeys } from '../../../../test/support/site-keys.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { dropped, refused, status } from '../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness, type RunHarnessOptions } from '../../../../test/support/harnesses/run-harness.ts';
+import { SiteKeys } from '../../../../test/support/site-keys.ts';
 
 const site = new SiteKeys();
 

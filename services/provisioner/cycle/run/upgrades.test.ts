@@ -4,9 +4,9 @@ import {
   type Fault,
   refused,
   status,
-} from '../../../../test/support/fakes/fake-node-agent.js';
-import { type RunHarness, upgradeHarness } from '../../../../test/support/harnesses/run-harness.js';
-import type { CallFailure } from '../../model/node-agent.js';
+} from '../../../../test/support/fakes/fake-node-agent.ts';
+import { type RunHarness, upgradeHarness } from '../../../../test/support/harnesses/run-harness.ts';
+import type { CallFailure } from '../../model/node-agent.ts';
 
 const upgraded = { kind: 'UPGRADED', from: '1.0.0', to: '2.0.0' };
 const undone = (failure: CallFailure): Fault => ({ kind: 'FAIL', failure });

@@ -1,6 +1,6 @@
 // Cancellable waits for use in a run's steps.
 
-import type { RunContext } from './run-context.js';
+import type { RunContext } from './run-context.ts';
 
 /** Waits for `ms`, or until the run's cancellation state changes. */
 export async function wait(

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { NodeEventType, NodeSource } from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { wireEvent, wireNode } from '../../../../test/support/fakes/fake-discovery.js';
-import { boot } from '../../../../test/support/node-events.js';
-import { InvalidEventError, toNodeEvent } from './convert.js';
+import { NodeEventType, NodeSource } from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { wireEvent, wireNode } from '../../../../test/support/fakes/fake-discovery.ts';
+import { boot } from '../../../../test/support/node-events.ts';
+import { InvalidEventError, toNodeEvent } from './convert.ts';
 
 const bytes = Buffer.from('ab'.repeat(32), 'hex');
 

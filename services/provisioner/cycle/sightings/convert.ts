@@ -4,26 +4,26 @@ import {
   NodeEventType,
   type NodeEvent as WireEvent,
   NodeSource as WireSource,
-} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
-import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import type { CheckIn as WireCheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.ts';
 import {
   fromWireDigest,
   fromWireInstallation,
   fromWireServiceProblems,
-} from '../../../../shared/grpc/installation.js';
-import { fromDuration } from '../../../../shared/grpc/time.js';
+} from '../../../../shared/grpc/installation.ts';
+import { fromDuration } from '../../../../shared/grpc/time.ts';
 import {
   maxActivationMessageBytes,
   rollbackFailedPrefix,
-} from '../../../../shared/model/activation-failure.js';
-import type { CheckIn } from '../../../../shared/model/check-in.js';
-import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.js';
-import { callHomePort } from '../../../../shared/model/route.js';
-import { parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
-import { clip, quote } from '../../../../shared/text.js';
-import { parseFingerprint } from '../../../../shared/trust/node-key.js';
-import { activationCauseOf } from '../../model/compat/older-causes.js';
-import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.js';
+} from '../../../../shared/model/activation-failure.ts';
+import type { CheckIn } from '../../../../shared/model/check-in.ts';
+import { parseBootId, parseIdentity, parseRunId } from '../../../../shared/model/identity.ts';
+import { callHomePort } from '../../../../shared/model/route.ts';
+import { parseHostPort, parseIp } from '../../../../shared/net/addresses.ts';
+import { clip, quote } from '../../../../shared/text.ts';
+import { parseFingerprint } from '../../../../shared/trust/node-key.ts';
+import { activationCauseOf } from '../../model/compat/older-causes.ts';
+import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.ts';
 
 /** A discovery event failed validation. The message describes the problem. */
 export class InvalidEventError extends Error {

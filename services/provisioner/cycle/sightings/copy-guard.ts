@@ -8,19 +8,19 @@
 
 import { setMaxListeners } from 'node:events';
 import { status } from '@grpc/grpc-js';
-import { sleep } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
 import {
   type Heartbeat,
   type HeartbeatReply,
   heartbeatTtlMs,
   type LiveProvisioner,
-} from '../../../../shared/model/heartbeat.js';
-import { areRelated, descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.js';
-import { NodeCallError } from '../../model/node-agent.js';
-import type { Runtime } from '../../model/runtime.js';
+} from '../../../../shared/model/heartbeat.ts';
+import { areRelated, descendsFrom, type Lineage, mustYield, restoresIn } from '../../model/lineage.ts';
+import { NodeCallError } from '../../model/node-agent.ts';
+import type { Runtime } from '../../model/runtime.ts';
 
 export interface CopyGuardOptions extends Pick<Runtime, 'clock' | 'log'> {
   /** This provisioner's instance ID. */

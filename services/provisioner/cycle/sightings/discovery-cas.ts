@@ -1,15 +1,15 @@
 // Fetches the site CAs that each discovery instance has loaded.
 
 import { type ChannelCredentials, status } from '@grpc/grpc-js';
-import { messageOf } from '../../../../shared/errors.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { SiteCas } from '../../../../shared/tls/site-cas.js';
-import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
-import { keysOf } from '../../../../shared/trust/ca-statement.js';
-import { DiscoveryClient } from './discovery-client.js';
-import { presentedCertificates } from './presented-certificates.js';
-import type { WatchStatus } from './watch.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import type { SiteCas } from '../../../../shared/tls/site-cas.ts';
+import type { TlsFiles } from '../../../../shared/tls/tls-files.ts';
+import { keysOf } from '../../../../shared/trust/ca-statement.ts';
+import { DiscoveryClient } from './discovery-client.ts';
+import { presentedCertificates } from './presented-certificates.ts';
+import type { WatchStatus } from './watch.ts';
 
 type Instance = Pick<WatchStatus, 'discovery' | 'address'>;
 

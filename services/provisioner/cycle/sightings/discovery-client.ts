@@ -9,21 +9,21 @@ import {
 import {
   BindingServiceClient,
   type NameBinding,
-} from '../../../../shared/gen/slipway/discovery/v1/bindings.js';
+} from '../../../../shared/gen/slipway/discovery/v1/bindings.ts';
 import {
   NodeDiscoveryServiceClient,
   NodeDiscoveryServiceService,
   type WatchNodesRequest,
   WatchNodesResponse,
-} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { callUnary } from '../../../../shared/grpc/client/call.js';
-import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.js';
-import { fromDuration, toDuration, toTimestamp } from '../../../../shared/grpc/time.js';
-import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
-import type { Heartbeat, HeartbeatReply } from '../../../../shared/model/heartbeat.js';
-import type { SiteCas } from '../../../../shared/tls/site-cas.js';
-import type { RevocationKind } from '../../model/revocation.js';
-import { instanceChannelOptions } from './instance-channel.js';
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { callUnary } from '../../../../shared/grpc/client/call.ts';
+import { fromServiceError, type RpcError } from '../../../../shared/grpc/errors.ts';
+import { fromDuration, toDuration, toTimestamp } from '../../../../shared/grpc/time.ts';
+import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.ts';
+import type { Heartbeat, HeartbeatReply } from '../../../../shared/model/heartbeat.ts';
+import type { SiteCas } from '../../../../shared/tls/site-cas.ts';
+import type { RevocationKind } from '../../model/revocation.ts';
+import { instanceChannelOptions } from './instance-channel.ts';
 
 /** A message from the watch stream. `message` is undefined if it could not be decoded. */
 export type WatchMessage = WatchNodesResponse | { readonly message: undefined };

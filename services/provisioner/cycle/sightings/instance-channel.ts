@@ -1,8 +1,8 @@
 // Channel settings for dialling one instance of a discovery service by its own address.
 
 import type { ChannelOptions } from '@grpc/grpc-js';
-import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
-import { parseHostPort } from '../../../../shared/net/addresses.js';
+import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.ts';
+import { parseHostPort } from '../../../../shared/net/addresses.ts';
 
 /**
  * Returns the options for a channel whose target is an instance's IP address and port. The channel uses the

@@ -4,10 +4,10 @@ import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { isIP } from 'node:net';
 import { connect } from 'node:tls';
-import { parseHostPort } from '../../../../shared/net/addresses.js';
-import { presentedChain } from '../../../../shared/tls/handshake.js';
-import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import type { WatchStatus } from './watch.js';
+import { parseHostPort } from '../../../../shared/net/addresses.ts';
+import { presentedChain } from '../../../../shared/tls/handshake.ts';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.ts';
+import type { WatchStatus } from './watch.ts';
 
 const closeTimeoutMs = 5_000;
 

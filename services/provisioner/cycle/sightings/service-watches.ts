@@ -1,10 +1,10 @@
 // Keeps one watch for each address that the name of a discovery service resolves to, and follows DNS changes.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { formatHostPort, parseHostPort, parseIp } from '../../../../shared/net/addresses.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { Watch, type WatchOptions, type WatchStatus } from './watch.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { formatHostPort, parseHostPort, parseIp } from '../../../../shared/net/addresses.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import { Watch, type WatchOptions, type WatchStatus } from './watch.ts';
 
 export interface ServiceWatchesOptions extends Omit<WatchOptions, 'address'> {
   /** Resolves a host name. If it is undefined, `connect` receives the name unresolved. */

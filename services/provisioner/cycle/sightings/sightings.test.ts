@@ -1,14 +1,14 @@
 import { randomUUID } from 'node:crypto';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { loggerTo } from '../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { eventMessage, synced } from '../../../../test/support/fakes/fake-discovery.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import { lookupIntervalMs, maxAddresses } from './service-watches.js';
-import { Sightings } from './sightings.js';
-import type { ConnectDiscovery } from './watch.js';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { loggerTo } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { eventMessage, synced } from '../../../../test/support/fakes/fake-discovery.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import { lookupIntervalMs, maxAddresses } from './service-watches.ts';
+import { Sightings } from './sightings.ts';
+import type { ConnectDiscovery } from './watch.ts';
 
 /** Discovery processes at IP addresses, and a DNS server that gives every name the same answer. */
 class Network {

@@ -1,11 +1,11 @@
 // Watches every instance of the configured discovery services, once each.
 
-import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { ProvisionedEvent, SightedNode } from '../../model/node-event.js';
-import type { RevocationKind } from '../../model/revocation.js';
-import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.js';
-import type { Watch, WatchStatus } from './watch.js';
+import type { AcknowledgedCheckIn } from '../../../../shared/model/check-in.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { ProvisionedEvent, SightedNode } from '../../model/node-event.ts';
+import type { RevocationKind } from '../../model/revocation.ts';
+import { ServiceWatches, type ServiceWatchesOptions } from './service-watches.ts';
+import type { Watch, WatchStatus } from './watch.ts';
 
 export interface SightingsOptions extends Omit<ServiceWatchesOptions, 'discovery' | 'isWatched'> {
   /** host:port of each service. A name may resolve to several instances. */

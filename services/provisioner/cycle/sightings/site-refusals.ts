@@ -1,22 +1,22 @@
 // Combines the provisioner's own refusals with those of its discovery services, which it fetches on demand.
 
 import type { ChannelCredentials } from '@grpc/grpc-js';
-import { messageOf } from '../../../../shared/errors.js';
-import { RefusalServiceClient } from '../../../../shared/gen/slipway/discovery/v1/refusals.js';
-import { callUnary } from '../../../../shared/grpc/client/call.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { RefusalServiceClient } from '../../../../shared/gen/slipway/discovery/v1/refusals.ts';
+import { callUnary } from '../../../../shared/grpc/client/call.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
 import {
   mergeRefusals,
   RecentRefusals,
   type RefusalList,
   type RefusalQuery,
-} from '../../../../shared/refusals/recent-refusals.js';
-import { fromWireRefusals } from '../../../../shared/refusals/refusal-service.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { Runtime } from '../../model/runtime.js';
-import { instanceChannelOptions } from './instance-channel.js';
-import type { WatchStatus } from './watch.js';
+} from '../../../../shared/refusals/recent-refusals.ts';
+import { fromWireRefusals } from '../../../../shared/refusals/refusal-service.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { instanceChannelOptions } from './instance-channel.ts';
+import type { WatchStatus } from './watch.ts';
 
 export interface SiteRefusalsOptions extends Pick<Runtime, 'clock' | 'signal'> {
   /** Undefined if nodes need no token. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { loggerTo } from '../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { watchLog } from './watch-log.js';
+import { loggerTo } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { watchLog } from './watch-log.ts';
 
 function lines() {
   const written: { level: string; event: string; attempts?: number; skipped?: number }[] = [];

@@ -1,8 +1,8 @@
 // Logs the connections, disconnections and skipped events of discovery watches.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { WatchListener } from './watch.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { WatchListener } from './watch.ts';
 
 const logIntervalMs = 60_000;
 

@@ -3,25 +3,25 @@
 
 import { status } from '@grpc/grpc-js';
 import { validate as isUuid } from 'uuid';
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { sleep } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { messageOf } from '../../../../shared/errors.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { messageOf } from '../../../../shared/errors.ts';
 import type {
   Position,
   Synced,
   NodeEvent as WireEvent,
-} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { fromDuration } from '../../../../shared/grpc/time.js';
-import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../shared/model/check-in.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import type { RevocationKind } from '../../model/revocation.js';
-import type { Runtime } from '../../model/runtime.js';
-import { InvalidEventError, toNodeEvent } from './convert.js';
-import type { CopyGuard } from './copy-guard.js';
-import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.js';
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { fromDuration } from '../../../../shared/grpc/time.ts';
+import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../shared/model/check-in.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { RevocationKind } from '../../model/revocation.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { InvalidEventError, toNodeEvent } from './convert.ts';
+import type { CopyGuard } from './copy-guard.ts';
+import type { DiscoveryClient, PublishedBinding, WatchMessage } from './discovery-client.ts';
 
 /**
  * Callbacks from a watch. `discovery` is the service's configured address, and `address` is the instance's own

@@ -1,18 +1,18 @@
 // Checks that a node has the listed TPM, through credential activation.
 
 import { randomBytes, timingSafeEqual, type X509Certificate } from 'node:crypto';
-import { isSameKey } from '../../../../shared/trust/same-key.js';
+import { isSameKey } from '../../../../shared/trust/same-key.ts';
 import {
   ekSha256,
   parseTpmPublic,
   TpmFormatError,
   type TpmSubject,
   tpmProof,
-} from '../../../../shared/trust/tpm.js';
-import { type CallLimits, NodeCallError, type NodeTpm } from '../../model/node-agent.js';
-import type { TpmFailure, VerifiedTpm } from '../../model/tpm.js';
-import { certifiedKey } from './ek-certificate.js';
-import { makeCredential } from './make-credential.js';
+} from '../../../../shared/trust/tpm.ts';
+import { type CallLimits, NodeCallError, type NodeTpm } from '../../model/node-agent.ts';
+import type { TpmFailure, VerifiedTpm } from '../../model/tpm.ts';
+import { certifiedKey } from './ek-certificate.ts';
+import { makeCredential } from './make-credential.ts';
 
 export interface ExpectedTpm {
   readonly hash: string;

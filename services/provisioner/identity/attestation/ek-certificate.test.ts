@@ -5,8 +5,8 @@ import {
   makeAuthority,
   makeCertificate,
   type TestCertificate,
-} from '../../../../test/support/certificates.js';
-import { certifiedKey } from './ek-certificate.js';
+} from '../../../../test/support/certificates.ts';
+import { certifiedKey } from './ek-certificate.ts';
 
 const root = await makeAuthority({ name: 'root' });
 const middle = await makeAuthority({ name: 'middle', issuer: root });

@@ -3,7 +3,7 @@
 // The TPM may supply intermediates, but never a root: the chain must reach a certificate in `attestation.tpm_ca`.
 
 import { type KeyObject, X509Certificate } from 'node:crypto';
-import { isSelfSigned } from '../../../../shared/tls/certificate-chain.js';
+import { isSelfSigned } from '../../../../shared/tls/certificate-chain.ts';
 
 /** The intermediate certificates from a TPM. @limit join The others are ignored. */
 const maxIntermediates = 8;

@@ -1,7 +1,7 @@
 // TPM2_MakeCredential in software (TPM 2.0 Library, part 1, "Credential Protection").
 
 import { createCipheriv, createECDH, createHash, createHmac, publicEncrypt, randomBytes } from 'node:crypto';
-import type { TpmPublic } from '../../../../shared/trust/tpm.js';
+import type { TpmPublic } from '../../../../shared/trust/tpm.ts';
 
 const identityLabel = Buffer.from('IDENTITY\0');
 

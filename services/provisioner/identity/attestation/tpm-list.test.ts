@@ -1,11 +1,11 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { TpmList } from './tpm-list.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { TpmList } from './tpm-list.ts';
 
 const [one, two] = ['ab'.repeat(32), 'cd'.repeat(32)];
 const header = 'identity,ek_sha256\n';

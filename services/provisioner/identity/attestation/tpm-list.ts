@@ -1,16 +1,16 @@
 // Holds the list of names and their TPMs, and the manufacturers' CAs. Reloads them when a file changes.
 
 import { createHash, X509Certificate } from 'node:crypto';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { FilePoller } from '../../../../shared/files/file-poller.js';
-import { decodeText } from '../../../../shared/files/text-file.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { pemCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { parseDataTable } from '../../content/profiles/data-table.js';
-import { ProfileFiles } from '../../content/profiles/files.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { TpmPolicy } from '../../model/tpm.js';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { FilePoller } from '../../../../shared/files/file-poller.ts';
+import { decodeText } from '../../../../shared/files/text-file.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { pemCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { parseDataTable } from '../../content/profiles/data-table.ts';
+import { ProfileFiles } from '../../content/profiles/files.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { TpmPolicy } from '../../model/tpm.ts';
 
 export interface AttestationSettings {
   readonly tpm?: string | undefined;

@@ -1,20 +1,20 @@
 // Enrols confirmed nodes that were configured before they had a node key, without provisioning them again.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { type Identity, newRunId, type RunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { Fences } from '../../cycle/run/fences.js';
-import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.js';
-import { Session } from '../../cycle/run/session.js';
-import { needsProof } from '../../model/binding.js';
-import type { Deliveries } from '../../model/delivery.js';
-import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.js';
-import type { NodeEvent, SightedNode } from '../../model/node-event.js';
-import type { RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Bindings } from './bindings.js';
-import { enrolDirectly } from './direct-enrolment.js';
-import type { Enroller } from './enroller.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { type Identity, newRunId, type RunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { Fences } from '../../cycle/run/fences.ts';
+import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.ts';
+import { Session } from '../../cycle/run/session.ts';
+import { needsProof } from '../../model/binding.ts';
+import type { Deliveries } from '../../model/delivery.ts';
+import type { Dial, NodeAgent, NodeDescription } from '../../model/node-agent.ts';
+import type { NodeEvent, SightedNode } from '../../model/node-event.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Bindings } from './bindings.ts';
+import { enrolDirectly } from './direct-enrolment.ts';
+import type { Enroller } from './enroller.ts';
 
 export interface AdoptionOptions extends Pick<Runtime, 'clock' | 'log' | 'random' | 'signal'> {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;

@@ -1,9 +1,9 @@
 // Builds the event for a change of a binding.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { BindingChange } from '../../model/binding.js';
-import type { EventOf } from '../../model/event.js';
-import type { Updated } from './bindings.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { BindingChange } from '../../model/binding.ts';
+import type { EventOf } from '../../model/event.ts';
+import type { Updated } from './bindings.ts';
 
 /** @param by the operator, if one made the change */
 export function bindingChanged(

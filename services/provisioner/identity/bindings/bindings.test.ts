@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { allPartitions } from '../../model/partition.js';
-import { checkNodeKeysMode } from './node-keys.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { allPartitions } from '../../model/partition.ts';
+import { checkNodeKeysMode } from './node-keys.ts';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
 const { identity, nodeKey } = node;

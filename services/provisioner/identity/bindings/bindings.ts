@@ -2,14 +2,14 @@
 
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
-import type { Timer } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Binding, Retirement } from '../../model/binding.js';
-import { partitionCount, partitionOf } from '../../model/partition.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.js';
-import { Space } from '../../state/store/space.js';
+import type { Timer } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Binding, Retirement } from '../../model/binding.ts';
+import { partitionCount, partitionOf } from '../../model/partition.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedEntry, KeyedStore } from '../../state/store/keyed-store.ts';
+import { Space } from '../../state/store/space.ts';
 
 export interface BindingsOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly store: KeyedStore;

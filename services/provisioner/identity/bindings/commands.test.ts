@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { sighted } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { memoryDeliveries } from '../../../../test/support/plans.js';
-import { BindingCommands, type BindingCommandsOptions } from './commands.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { sighted } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { memoryDeliveries } from '../../../../test/support/plans.ts';
+import { BindingCommands, type BindingCommandsOptions } from './commands.ts';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
 const { identity } = node;

@@ -2,27 +2,27 @@
 //
 // Approving and opening need `node_keys`. Retiring and forgetting work with every value of that setting.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
-import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { Confirmations } from '../../cycle/confirmations.js';
-import type { Scheduler } from '../../cycle/queue/scheduler.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import type { Binding, NodeKeysMode, Unconfigured } from '../../model/binding.js';
-import { ControlError, refuseIfRetired } from '../../model/control-error.js';
-import type { Deliveries } from '../../model/delivery.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Adoption } from './adoption.js';
-import { bindingChanged } from './binding-event.js';
-import { asRetired, type Bindings, type NewBinding, type Updated } from './bindings.js';
-import { bindingsLimitMessage } from './enroller.js';
-import type { EnrolmentSwitch } from './enrolment-switch.js';
-import { revocationEffect, unconfiguredOf, withOverride } from './first-configuration.js';
-import type { KeyRefusals, PendingMachine } from './key-refusals.js';
-import type { BindingPublisher } from './publisher.js';
-import type { UnknownNodes } from './unknown-nodes.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.ts';
+import type { KeyFingerprint } from '../../../../shared/trust/node-key.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { Confirmations } from '../../cycle/confirmations.ts';
+import type { Scheduler } from '../../cycle/queue/scheduler.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import type { Binding, NodeKeysMode, Unconfigured } from '../../model/binding.ts';
+import { ControlError, refuseIfRetired } from '../../model/control-error.ts';
+import type { Deliveries } from '../../model/delivery.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { Adoption } from './adoption.ts';
+import { bindingChanged } from './binding-event.ts';
+import { asRetired, type Bindings, type NewBinding, type Updated } from './bindings.ts';
+import { bindingsLimitMessage } from './enroller.ts';
+import type { EnrolmentSwitch } from './enrolment-switch.ts';
+import { revocationEffect, unconfiguredOf, withOverride } from './first-configuration.ts';
+import type { KeyRefusals, PendingMachine } from './key-refusals.ts';
+import type { BindingPublisher } from './publisher.ts';
+import type { UnknownNodes } from './unknown-nodes.ts';
 
 export interface BindingCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */

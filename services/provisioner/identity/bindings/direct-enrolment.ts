@@ -1,13 +1,13 @@
 // Enrols a configured node outside a run, with the proofs that its name needs.
 
-import type { RunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { TaskFailure } from '../../cycle/run/retry/node-tasks.js';
-import { type Applicant, proofOutdated } from '../../model/binding.js';
-import type { NodeAgent } from '../../model/node-agent.js';
-import { isProofDue, maxProofs } from '../../model/run-bindings.js';
-import { attestationTimeoutMs } from '../../model/tpm.js';
-import type { Enroller } from './enroller.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { TaskFailure } from '../../cycle/run/retry/node-tasks.ts';
+import { type Applicant, proofOutdated } from '../../model/binding.ts';
+import type { NodeAgent } from '../../model/node-agent.ts';
+import { isProofDue, maxProofs } from '../../model/run-bindings.ts';
+import { attestationTimeoutMs } from '../../model/tpm.ts';
+import type { Enroller } from './enroller.ts';
 
 export interface DirectEnrolment {
   readonly agent: NodeAgent;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
 
 const [node, stranger, third] = [machine('n1', 1), machine('n1', 2), machine('n1', 3)];
 const { identity, nodeKey } = node;

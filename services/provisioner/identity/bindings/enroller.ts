@@ -1,14 +1,14 @@
 // Decides whether a machine with a node key gets its name, and stores the binding.
 
-import type { Identity } from '../../../../shared/model/identity.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
 import {
   emptyHelperClaimsJson,
   type ProvisioningClaims,
-} from '../../../../shared/trust/provisioning-token.js';
-import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import { checkToken, readApprovedToken, type TokenTrust } from '../../cycle/run/token-check.js';
+} from '../../../../shared/trust/provisioning-token.ts';
+import type { TokenNames } from '../../../../shared/trust/revoked-tokens.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import { checkToken, readApprovedToken, type TokenTrust } from '../../cycle/run/token-check.ts';
 import {
   type Applicant,
   accessOf,
@@ -22,28 +22,28 @@ import {
   needsJwt,
   needsProof,
   type Rejection,
-} from '../../model/binding.js';
-import type { CallLimits } from '../../model/node-agent.js';
-import type { RecordOf } from '../../model/node-record.js';
-import type { EnrolResult, ProofDue, Prover, RunBindings } from '../../model/run-bindings.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { bindingChanged } from './binding-event.js';
-import type { Bindings, NewBinding } from './bindings.js';
-import type { EnrolmentSwitch } from './enrolment-switch.js';
+} from '../../model/binding.ts';
+import type { CallLimits } from '../../model/node-agent.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import type { EnrolResult, ProofDue, Prover, RunBindings } from '../../model/run-bindings.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { bindingChanged } from './binding-event.ts';
+import type { Bindings, NewBinding } from './bindings.ts';
+import type { EnrolmentSwitch } from './enrolment-switch.ts';
 import {
   namesOfToken,
   type RevocationEffect,
   revocationEffect,
   unconfiguredOf,
   withOverride,
-} from './first-configuration.js';
-import { IssuerBackoff } from './issuer-backoff.js';
-import type { KeyRefusals } from './key-refusals.js';
-import { checkProofs, checkTokenRule, isFailedProof, type ProofPolicy, requestProof } from './proofs.js';
-import { deferral, ProofDueError, RejectedError, toRejection, waitsForOperator } from './rejections.js';
-import type { Reservations } from './reservations.js';
-import { describeExhaustion, hasUse, spendUse } from './token-uses.js';
+} from './first-configuration.ts';
+import { IssuerBackoff } from './issuer-backoff.ts';
+import type { KeyRefusals } from './key-refusals.ts';
+import { checkProofs, checkTokenRule, isFailedProof, type ProofPolicy, requestProof } from './proofs.ts';
+import { deferral, ProofDueError, RejectedError, toRejection, waitsForOperator } from './rejections.ts';
+import type { Reservations } from './reservations.ts';
+import { describeExhaustion, hasUse, spendUse } from './token-uses.ts';
 
 export interface EnrollerOptions extends ProofPolicy, Pick<Runtime, 'clock' | 'events'> {
   /** Undefined if nodes need no token. */

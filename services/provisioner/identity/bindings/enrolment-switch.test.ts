@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { sighted } from '../../../../test/support/node-events.js';
-import type { NodeEvent } from '../../model/node-event.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { sighted } from '../../../../test/support/node-events.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
 
 test('another event log closes enrolment for new nodes only, until it is opened', async () => {
   const { enroller, enrolmentSwitch, eventLog, token, refused } = await openNodeKeys();

@@ -3,16 +3,16 @@
 // store looks like a new one, so a site can also require that an empty store is opened once.
 
 import * as z from 'zod';
-import { repeat } from '../../../../shared/async/repeat.js';
-import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import { isRestoredSince, noLogId } from '../../model/restored.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, siteEntry } from '../../state/store/space.js';
-import { maxPendingMachines } from './key-refusals.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { emptyStoreAdvice, isOfEnrolledNode } from '../../../../shared/model/empty-store.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import { type EnrolmentClosure, isEmptyStore } from '../../model/binding.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import { isRestoredSince, noLogId } from '../../model/restored.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, siteEntry } from '../../state/store/space.ts';
+import { maxPendingMachines } from './key-refusals.ts';
 
 export interface EnrolmentSwitchOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly store: KeyedStore;

@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { provisionedEvent } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { allPartitions } from '../../model/partition.js';
-import { EphemeralNames } from './ephemeral-names.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { provisionedEvent } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { allPartitions } from '../../model/partition.ts';
+import { EphemeralNames } from './ephemeral-names.ts';
 
 const node = machine('n1', 1);
 const checkIn = { updateRunId: undefined, renewalDue: false, routine: true, trustedCas: [], caStatement: 0 };

@@ -17,21 +17,21 @@
 //
 // Retired names, static targets, approved replacements and confirmed nodes without a node key are never forgotten.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { tryParseJson } from '../../../../shared/json.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import type { WatchStatus } from '../../cycle/sightings/watch.js';
-import type { Binding } from '../../model/binding.js';
-import type { HostEvent, NodeEvent, SightedNode } from '../../model/node-event.js';
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import { bindingChanged } from './binding-event.js';
-import type { Bindings } from './bindings.js';
-import { ReachableTime } from './reachable-time.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { tryParseJson } from '../../../../shared/json.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import type { WatchStatus } from '../../cycle/sightings/watch.ts';
+import type { Binding } from '../../model/binding.ts';
+import type { HostEvent, NodeEvent, SightedNode } from '../../model/node-event.ts';
+import { isOpen, type NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import { bindingChanged } from './binding-event.ts';
+import type { Bindings } from './bindings.ts';
+import { ReachableTime } from './reachable-time.ts';
 
 export interface EphemeralNamesOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly bindings: Pick<Bindings, 'all' | 'get' | 'update'>;

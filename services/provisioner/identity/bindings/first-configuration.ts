@@ -10,14 +10,14 @@
 // token.
 
 import { isDeepStrictEqual } from 'node:util';
-import { ignoreErrors } from '../../../../shared/errors.js';
-import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
-import type { TokenNames } from '../../../../shared/trust/revoked-tokens.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { Unconfigured } from '../../model/binding.js';
-import { findRun, type NodeRecord } from '../../model/node-record.js';
-import type { NewBinding } from './bindings.js';
+import { ignoreErrors } from '../../../../shared/errors.ts';
+import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.ts';
+import type { TokenNames } from '../../../../shared/trust/revoked-tokens.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { Unconfigured } from '../../model/binding.ts';
+import { findRun, type NodeRecord } from '../../model/node-record.ts';
+import type { NewBinding } from './bindings.ts';
 
 export type RevocationEffect =
   | { readonly kind: 'NONE' }

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { gone, provisionedEvent, sighted } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { gone, provisionedEvent, sighted } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
 const runId = newRunId();

@@ -1,16 +1,16 @@
 // Drops the discovery events of machines that may not use their name, before anything else sees them.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { accessOf, keyMismatch, type NamePolicy } from '../../model/binding.js';
-import type { Conflict, HostEvent, NodeEvent, SightedNode } from '../../model/node-event.js';
-import { returnRequester } from '../../model/node-past.js';
-import { findRun, type RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Bindings } from './bindings.js';
-import type { KeyRefusals } from './key-refusals.js';
-import type { Reservations } from './reservations.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import { accessOf, keyMismatch, type NamePolicy } from '../../model/binding.ts';
+import type { Conflict, HostEvent, NodeEvent, SightedNode } from '../../model/node-event.ts';
+import { returnRequester } from '../../model/node-past.ts';
+import { findRun, type RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Bindings } from './bindings.ts';
+import type { KeyRefusals } from './key-refusals.ts';
+import type { Reservations } from './reservations.ts';
 
 export interface GateOptions extends NamePolicy, Pick<Runtime, 'clock' | 'log'> {
   readonly reservations: Pick<Reservations, 'reserve'>;

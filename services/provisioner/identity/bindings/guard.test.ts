@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import type { Machine, NodeKeysMode } from '../../model/binding.js';
-import { type NodeAgent, NodeCallError } from '../../model/node-agent.js';
-import { allPartitions } from '../../model/partition.js';
-import { type IdentifyOptions, withIdentifiedNode } from '../../operator/identify-node.js';
-import { guarded } from './guard.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import type { Machine, NodeKeysMode } from '../../model/binding.ts';
+import { type NodeAgent, NodeCallError } from '../../model/node-agent.ts';
+import { allPartitions } from '../../model/partition.ts';
+import { type IdentifyOptions, withIdentifiedNode } from '../../operator/identify-node.ts';
+import { guarded } from './guard.ts';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
 const keyless = { identity: node.identity };

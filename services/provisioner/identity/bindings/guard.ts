@@ -1,10 +1,10 @@
 // Checks the node key in every reply to Identify, so that no other call reaches a machine that may not use its name.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { CopyGuard } from '../../cycle/sightings/copy-guard.js';
-import { accessOf, type NamePolicy, needsJwt, needsProof } from '../../model/binding.js';
-import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.js';
-import type { Bindings } from './bindings.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { CopyGuard } from '../../cycle/sightings/copy-guard.ts';
+import { accessOf, type NamePolicy, needsJwt, needsProof } from '../../model/binding.ts';
+import { type NodeAgent, NodeCallError, type NodeDescription } from '../../model/node-agent.ts';
+import type { Bindings } from './bindings.ts';
 
 export interface GuardOptions extends NamePolicy {
   readonly bindings: Pick<Bindings, 'get' | 'holds'>;

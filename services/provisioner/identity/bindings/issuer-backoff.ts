@@ -1,7 +1,7 @@
 // Spaces out the runs of a machine that waits for its issuer, because each can occupy a worker until it times out.
 
 import { LRUCache } from 'lru-cache';
-import type { Applicant } from '../../model/binding.js';
+import type { Applicant } from '../../model/binding.ts';
 
 const initialMs = 5_000;
 /** Shorter than backoff_max, so that machines join soon after a long outage. */

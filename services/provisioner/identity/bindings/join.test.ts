@@ -1,13 +1,13 @@
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { LocalIssuer } from '../../../../test/support/issuers/local.js';
-import { sighted } from '../../../../test/support/node-events.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { issuerUnavailable } from '../../model/join.js';
-import { JoinRules } from '../join/join-rules.js';
-import type { NodeKeysOptions } from './node-keys.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { LocalIssuer } from '../../../../test/support/issuers/local.ts';
+import { sighted } from '../../../../test/support/node-events.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { issuerUnavailable } from '../../model/join.ts';
+import { JoinRules } from '../join/join-rules.ts';
+import type { NodeKeysOptions } from './node-keys.ts';
 
 const issuer = new LocalIssuer();
 const node = machine('i-1', 1);

@@ -3,19 +3,19 @@
 // A machine whose token is revoked is not offered for approval, unless it reports that it is enrolled or contests an
 // unbound name. The list of refusals still shows it, with the reason TOKEN_REVOKED.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { parseHostPort } from '../../../../shared/net/addresses.js';
-import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import { type Binding, isDecided, type Machine } from '../../model/binding.js';
-import { joinReasons } from '../../model/join.js';
-import { tpmReasons } from '../../model/tpm.js';
-import type { Bindings } from './bindings.js';
-import type { UnknownNodes } from './unknown-nodes.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { isOfEnrolledNode } from '../../../../shared/model/empty-store.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { parseHostPort } from '../../../../shared/net/addresses.ts';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import { type Binding, isDecided, type Machine } from '../../model/binding.ts';
+import { joinReasons } from '../../model/join.ts';
+import { tpmReasons } from '../../model/tpm.ts';
+import type { Bindings } from './bindings.ts';
+import type { UnknownNodes } from './unknown-nodes.ts';
 
 export interface KeyRefusalsOptions {
   /** Undefined if nodes need no token. */

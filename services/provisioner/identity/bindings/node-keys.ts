@@ -1,26 +1,26 @@
 // Builds the parts that bind names to node keys, apart from those that need the scheduler.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { StartError } from '../../../../shared/process/start-error.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { TokenTrust } from '../../cycle/run/token-check.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import { isEmptyStore, type NodeKeysMode } from '../../model/binding.js';
-import type { RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { RecordedEventSource } from '../../state/records/node-records.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { Bindings, findBoundName } from './bindings.js';
-import { Enroller, type EnrollerOptions } from './enroller.js';
-import { EnrolmentSwitch } from './enrolment-switch.js';
-import { Gate } from './gate.js';
-import { KeyRefusals } from './key-refusals.js';
-import { BindingPublisher } from './publisher.js';
-import { Reservations } from './reservations.js';
-import { pruneUses } from './token-uses.js';
-import { UnknownNodes } from './unknown-nodes.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { StartError } from '../../../../shared/process/start-error.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { TokenTrust } from '../../cycle/run/token-check.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import { isEmptyStore, type NodeKeysMode } from '../../model/binding.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { RecordedEventSource } from '../../state/records/node-records.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { Bindings, findBoundName } from './bindings.ts';
+import { Enroller, type EnrollerOptions } from './enroller.ts';
+import { EnrolmentSwitch } from './enrolment-switch.ts';
+import { Gate } from './gate.ts';
+import { KeyRefusals } from './key-refusals.ts';
+import { BindingPublisher } from './publisher.ts';
+import { Reservations } from './reservations.ts';
+import { pruneUses } from './token-uses.ts';
+import { UnknownNodes } from './unknown-nodes.ts';
 
 export interface NodeKeysOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   /** Undefined if nodes need no token. */

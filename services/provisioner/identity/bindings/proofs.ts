@@ -12,17 +12,17 @@
 //
 // A configured node that has no binding yet keeps its configuration, but is bound only once it passes the proofs.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { required } from '../../cycle/run/run-context.js';
-import { type Applicant, type Binding, type NamePolicy, needsJwt, needsTpm } from '../../model/binding.js';
-import { joinReasons, type VerifiedJoin } from '../../model/join.js';
-import type { CallLimits } from '../../model/node-agent.js';
-import type { ProofDue, Prover } from '../../model/run-bindings.js';
-import { tpmReasons, type VerifiedTpm } from '../../model/tpm.js';
-import { attest } from '../attestation/attest.js';
-import type { TpmList } from '../attestation/tpm-list.js';
-import type { JoinRules } from '../join/join-rules.js';
-import { ProofDueError, RejectedError } from './rejections.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { required } from '../../cycle/run/run-context.ts';
+import { type Applicant, type Binding, type NamePolicy, needsJwt, needsTpm } from '../../model/binding.ts';
+import { joinReasons, type VerifiedJoin } from '../../model/join.ts';
+import type { CallLimits } from '../../model/node-agent.ts';
+import type { ProofDue, Prover } from '../../model/run-bindings.ts';
+import { tpmReasons, type VerifiedTpm } from '../../model/tpm.ts';
+import { attest } from '../attestation/attest.ts';
+import type { TpmList } from '../attestation/tpm-list.ts';
+import type { JoinRules } from '../join/join-rules.ts';
+import { ProofDueError, RejectedError } from './rejections.ts';
 
 export interface ProofPolicy extends NamePolicy {
   readonly tpms?: Pick<TpmList, 'covers' | 'hashOf' | 'authoritiesFor'> | undefined;

@@ -1,8 +1,8 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import type { PublishedBinding } from '../../cycle/sightings/discovery-client.ts';
 
 const node = machine('n1', 1);
 const { identity, nodeKey } = node;

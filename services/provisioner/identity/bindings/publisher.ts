@@ -5,17 +5,17 @@
 // bindings arrive. That machine receives nothing, because the provisioner checks the node key on each connection.
 
 import { status } from '@grpc/grpc-js';
-import { sleep, type Timer } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { RpcError } from '../../../../shared/grpc/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
-import type { BindingFeed } from '../../cycle/sightings/watch.js';
-import { rebindableForMs } from '../../model/binding.js';
-import type { Runtime } from '../../model/runtime.js';
-import { attestationTimeoutMs } from '../../model/tpm.js';
-import type { Bindings } from './bindings.js';
-import type { Reservations } from './reservations.js';
+import { sleep, type Timer } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { PublishedBinding } from '../../cycle/sightings/discovery-client.ts';
+import type { BindingFeed } from '../../cycle/sightings/watch.ts';
+import { rebindableForMs } from '../../model/binding.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { attestationTimeoutMs } from '../../model/tpm.ts';
+import type { Bindings } from './bindings.ts';
+import type { Reservations } from './reservations.ts';
 
 export interface PublisherOptions extends Pick<Runtime, 'clock' | 'log'> {
   /** If true, a discovery service that cannot take bindings is not watched. */

@@ -1,6 +1,6 @@
 // A clock that advances only while nodes can demonstrably reach the site.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
 
 /** Covers an agent's jitter and a few retries. */
 const lateness = { factor: 1.2, ms: 30_000 };

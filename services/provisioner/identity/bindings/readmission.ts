@@ -6,19 +6,19 @@
 // token is invalid or requires approval. It also needs one if discovery has no `jwt_verify_cert`, because only
 // discovery's check of the token shows that the node is ephemeral.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.js';
-import { Session } from '../../cycle/run/session.js';
-import { checkToken, type TokenTrust } from '../../cycle/run/token-check.js';
-import type { NodeAgent } from '../../model/node-agent.js';
-import type { NodeEvent, SightedNode } from '../../model/node-event.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import type { AdoptionOptions } from './adoption.js';
-import type { Bindings } from './bindings.js';
-import { enrolDirectly } from './direct-enrolment.js';
-import type { KeyRefusals } from './key-refusals.js';
-import { hasUse } from './token-uses.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { NodeTasks, type TaskFailure } from '../../cycle/run/retry/node-tasks.ts';
+import { Session } from '../../cycle/run/session.ts';
+import { checkToken, type TokenTrust } from '../../cycle/run/token-check.ts';
+import type { NodeAgent } from '../../model/node-agent.ts';
+import type { NodeEvent, SightedNode } from '../../model/node-event.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import type { AdoptionOptions } from './adoption.ts';
+import type { Bindings } from './bindings.ts';
+import { enrolDirectly } from './direct-enrolment.ts';
+import type { KeyRefusals } from './key-refusals.ts';
+import { hasUse } from './token-uses.ts';
 
 export interface ReadmissionOptions
   extends Omit<AdoptionOptions, 'deliveries' | 'bindings' | 'isPaused' | 'log'> {

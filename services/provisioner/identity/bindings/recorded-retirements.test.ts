@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { BindingChange } from '../../model/binding.js';
-import { allPartitions } from '../../model/partition.js';
-import { applyEvent } from '../../state/records/apply-event.js';
-import { readBinding } from './bindings.js';
-import { recordedRetirements } from './recorded-retirements.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { BindingChange } from '../../model/binding.ts';
+import { allPartitions } from '../../model/partition.ts';
+import { applyEvent } from '../../state/records/apply-event.ts';
+import { readBinding } from './bindings.ts';
+import { recordedRetirements } from './recorded-retirements.ts';
 
 const node = machine('n1', 1);
 const { identity, nodeKey } = node;

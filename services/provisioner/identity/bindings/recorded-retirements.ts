@@ -1,9 +1,9 @@
 // Finds the retirements that the node records and the event log show, because a restored keyed store may lack them.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Retirement } from '../../model/binding.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { RecordedEventSource } from '../../state/records/node-records.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Retirement } from '../../model/binding.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { RecordedEventSource } from '../../state/records/node-records.ts';
 
 /** The search delays every start, and few retired names lack a record. */
 const maxSearchedEvents = 50_000;

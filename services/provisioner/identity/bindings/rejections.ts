@@ -1,9 +1,9 @@
 // Defines the errors that end the update of a binding without a change, and converts them to a run's outcome.
 
-import { messageOf } from '../../../../shared/errors.js';
-import { proofOutdated, type Rejection } from '../../model/binding.js';
-import type { DeferralCause, FailureReason } from '../../model/outcome.js';
-import type { ProofDue } from '../../model/run-bindings.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { proofOutdated, type Rejection } from '../../model/binding.ts';
+import type { DeferralCause, FailureReason } from '../../model/outcome.ts';
+import type { ProofDue } from '../../model/run-bindings.ts';
 
 const storeRetryMs = 5_000;
 

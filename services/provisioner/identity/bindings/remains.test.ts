@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { StoredSecrets } from '../../content/profiles/secrets/stored-secrets.js';
-import { findRemains, type RemainsSources } from './remains.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { StoredSecrets } from '../../content/profiles/secrets/stored-secrets.ts';
+import { findRemains, type RemainsSources } from './remains.ts';
 
 const clock = new FakeClock();
 const now = clock.now();

@@ -1,21 +1,21 @@
 // Finds the secrets, credentials and enrolment token that remain usable after a node is retired.
 
 import * as z from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { tryParseJson } from '../../../../shared/json.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { type CredentialKind, credentialId } from '../../../../shared/model/installation.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import { hasAction } from '../../content/profiles/schema.js';
-import { isPerNode } from '../../content/profiles/secret-values.js';
-import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import type { Binding } from '../../model/binding.js';
-import type { Deliveries, Delivery } from '../../model/delivery.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { spentUses } from './token-uses.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { tryParseJson } from '../../../../shared/json.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { type CredentialKind, credentialId } from '../../../../shared/model/installation.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import { hasAction } from '../../content/profiles/schema.ts';
+import { isPerNode } from '../../content/profiles/secret-values.ts';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import type { Binding } from '../../model/binding.ts';
+import type { Deliveries, Delivery } from '../../model/delivery.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { spentUses } from './token-uses.ts';
 
 export interface RemainsSources {
   readonly profiles?: { readonly current: Pick<ProfileSet, 'secrets' | 'profiles'> } | undefined;

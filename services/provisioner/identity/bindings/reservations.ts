@@ -1,10 +1,10 @@
 // Reserves a name at discovery for a machine that competes for it, so that its TPM or JWT can be checked. Otherwise a
 // machine without that proof could keep the name's lease.
 
-import type { Clock, Timer } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { KeyFingerprint } from '../../../../shared/trust/node-key.js';
-import { attestationTimeoutMs } from '../../model/tpm.js';
+import type { Clock, Timer } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { KeyFingerprint } from '../../../../shared/trust/node-key.ts';
+import { attestationTimeoutMs } from '../../model/tpm.ts';
 
 export class Reservations {
   readonly #reserved = new Map<Identity, { readonly nodeKey: KeyFingerprint; readonly timer: Timer }>();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { machine } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { describeExhaustion, hasUse, pruneUses, spendUse } from './token-uses.js';
+import { machine } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { describeExhaustion, hasUse, pruneUses, spendUse } from './token-uses.ts';
 
 const day = 86_400;
 const [node, other] = [machine('n1', 1), machine('n2', 2)];

@@ -7,10 +7,10 @@
 // work.
 
 import * as z from 'zod';
-import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.js';
-import type { Applicant } from '../../model/binding.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, Space, siteEntry } from '../../state/store/space.js';
+import type { ProvisioningClaims } from '../../../../shared/trust/provisioning-token.ts';
+import type { Applicant } from '../../model/binding.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, Space, siteEntry } from '../../state/store/space.ts';
 
 type Token = Pick<ProvisioningClaims, 'fingerprint' | 'maxUses' | 'expiresAt' | 'notBefore'>;
 

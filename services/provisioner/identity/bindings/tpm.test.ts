@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.js';
-import { sighted } from '../../../../test/support/node-events.js';
-import { memoryDeliveries } from '../../../../test/support/plans.js';
-import type { PublishedBinding } from '../../cycle/sightings/discovery-client.js';
-import type { NodeAgent } from '../../model/node-agent.js';
-import { BindingCommands, type BindingCommandsOptions } from './commands.js';
-import { guarded } from './guard.js';
+import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
+import { sighted } from '../../../../test/support/node-events.ts';
+import { memoryDeliveries } from '../../../../test/support/plans.ts';
+import type { PublishedBinding } from '../../cycle/sightings/discovery-client.ts';
+import type { NodeAgent } from '../../model/node-agent.ts';
+import { BindingCommands, type BindingCommandsOptions } from './commands.ts';
+import { guarded } from './guard.ts';
 
 const [node, stranger] = [machine('n1', 1), machine('n1', 2)];
 const { identity } = node;

@@ -5,14 +5,14 @@
 // into the store.
 
 import * as z from 'zod';
-import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
-import type { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import { isDecided } from '../../model/binding.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, siteEntry } from '../../state/store/space.js';
-import type { Bindings } from './bindings.js';
+import { isOfEnrolledNode } from '../../../../shared/model/empty-store.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.ts';
+import type { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import { isDecided } from '../../model/binding.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, siteEntry } from '../../state/store/space.ts';
+import type { Bindings } from './bindings.ts';
 
 export interface UnknownNodesOptions {
   readonly store: KeyedStore;

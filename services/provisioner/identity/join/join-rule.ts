@@ -1,14 +1,14 @@
 // Applies one join rule to verified claims: the required values, and the name that follows from them.
 
-import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
-import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
-import { type ParsedTemplate, parseTemplate, renderTemplate } from '../../content/profiles/liquid/engine.js';
-import { describeError } from '../../content/profiles/liquid/errors.js';
-import { RenderBudget } from '../../content/profiles/liquid/render-budget.js';
-import { claimAt, flattenConditions } from '../../model/claim-conditions.js';
-import type { JoinFailure, JoinRuleSettings } from '../../model/join.js';
-import type { KeyCache } from './key-cache.js';
-import { quote } from './verify-jwt.js';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
+import { type ParsedTemplate, parseTemplate, renderTemplate } from '../../content/profiles/liquid/engine.ts';
+import { describeError } from '../../content/profiles/liquid/errors.ts';
+import { RenderBudget } from '../../content/profiles/liquid/render-budget.ts';
+import { claimAt, flattenConditions } from '../../model/claim-conditions.ts';
+import type { JoinFailure, JoinRuleSettings } from '../../model/join.ts';
+import type { KeyCache } from './key-cache.ts';
+import { quote } from './verify-jwt.ts';
 
 export class JoinRule {
   readonly settings: JoinRuleSettings;

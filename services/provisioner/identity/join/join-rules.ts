@@ -1,14 +1,14 @@
 // Holds the site's join rules, and checks a machine's JWT against those that cover its name.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { isMap } from '../../../../shared/config/freeze.js';
-import { ConfigError, type Problem } from '../../../../shared/config-error.js';
-import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { compactJwtPattern, joinAudience, maxJoinJwtBytes } from '../../../../shared/trust/join.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { parseJson, toPlain } from '../../content/helper/json.js';
-import type { Applicant } from '../../model/binding.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { isMap } from '../../../../shared/config/freeze.ts';
+import { ConfigError, type Problem } from '../../../../shared/config-error.ts';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { compactJwtPattern, joinAudience, maxJoinJwtBytes } from '../../../../shared/trust/join.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { parseJson, toPlain } from '../../content/helper/json.ts';
+import type { Applicant } from '../../model/binding.ts';
 import {
   issuerUnavailable,
   type JoinFailure,
@@ -17,12 +17,12 @@ import {
   joinCallTimeoutMs,
   perJwtClaims,
   type VerifiedJoin,
-} from '../../model/join.js';
-import { type NodeAgent, NodeCallError } from '../../model/node-agent.js';
-import { JoinRule } from './join-rule.js';
-import { KeyCache } from './key-cache.js';
-import { loadKeys, readCaFile, readKeysFile } from './load-keys.js';
-import { invalidJwt, quote, verifyJwt } from './verify-jwt.js';
+} from '../../model/join.ts';
+import { type NodeAgent, NodeCallError } from '../../model/node-agent.ts';
+import { JoinRule } from './join-rule.ts';
+import { KeyCache } from './key-cache.ts';
+import { loadKeys, readCaFile, readKeysFile } from './load-keys.ts';
+import { invalidJwt, quote, verifyJwt } from './verify-jwt.ts';
 
 export interface JoinRulesOptions {
   /** Returns the hex SHA-256 of the public key of each CA that a node may know the site by. */

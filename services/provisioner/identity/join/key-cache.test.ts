@@ -1,7 +1,7 @@
 import type { JWTVerifyGetKey } from 'jose';
 import { expect, test, vi } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { KeyCache } from './key-cache.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { KeyCache } from './key-cache.ts';
 
 const oldKeys: JWTVerifyGetKey = () => Uint8Array.of(1);
 const newKeys: JWTVerifyGetKey = () => Uint8Array.of(2);

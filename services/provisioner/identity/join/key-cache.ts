@@ -1,7 +1,7 @@
 // Caches an issuer's public keys. Unlike jose's remote key set, it accepts a new key at once and outlasts a short outage.
 
 import type { JWTVerifyGetKey } from 'jose';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
 
 /**
  * The time for which an issuer's key set is cached.

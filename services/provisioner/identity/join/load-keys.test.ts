@@ -2,9 +2,9 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { jwtVerify } from 'jose';
 import { expect, test } from 'vitest';
-import { LocalIssuer } from '../../../../test/support/issuers/local.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { readKeysFile } from './load-keys.js';
+import { LocalIssuer } from '../../../../test/support/issuers/local.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { readKeysFile } from './load-keys.ts';
 
 test.each([
   [['sign', 'verify'], 'i-1'],

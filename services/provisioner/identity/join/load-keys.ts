@@ -5,12 +5,12 @@
 import { createPublicKey } from 'node:crypto';
 import { createLocalJWKSet, type JWTVerifyGetKey } from 'jose';
 import * as z from 'zod';
-import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import { readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.js';
-import { requestWithin } from '../../../../shared/http/request.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { parseJson, toPlain } from '../../content/helper/json.js';
-import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.js';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import { readTextFileAsync, readTextStream } from '../../../../shared/files/text-file.ts';
+import { requestWithin } from '../../../../shared/http/request.ts';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { parseJson, toPlain } from '../../content/helper/json.ts';
+import { isSafeKeysUrl, type JoinRuleSettings } from '../../model/join.ts';
 
 export type KeySource = Pick<JoinRuleSettings, 'issuer' | 'keys_url' | 'keys_file' | 'ca_file'>;
 

@@ -1,12 +1,12 @@
 // Verifies the signature, issuer, audience and times of a machine's JWT.
 
 import { errors, type JWTVerifyGetKey, type JWTVerifyOptions, jwtVerify } from 'jose';
-import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { clip } from '../../../../shared/text.js';
-import { formatUnixTime } from '../../../../shared/trust/claims.js';
-import { issuerUnavailable, type JoinFailure } from '../../model/join.js';
-import type { KeyCache } from './key-cache.js';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { clip } from '../../../../shared/text.ts';
+import { formatUnixTime } from '../../../../shared/trust/claims.ts';
+import { issuerUnavailable, type JoinFailure } from '../../model/join.ts';
+import type { KeyCache } from './key-cache.ts';
 
 export interface ExpectedJwt {
   readonly issuer: string;

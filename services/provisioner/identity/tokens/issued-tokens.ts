@@ -1,15 +1,15 @@
 // Issues limited tokens and keeps a bounded list of them. The store holds their terms, but never a token.
 
 import * as z from 'zod';
-import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.js';
-import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { TokenRevocations } from '../../../../shared/trust/token-revocations.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Revocation, Revocations } from '../../operator/revocations.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Listed, Space } from '../../state/store/space.js';
-import { keptAfterExpiryMs, spentUses } from '../bindings/token-uses.js';
+import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.ts';
+import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Revocation, Revocations } from '../../operator/revocations.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Listed, Space } from '../../state/store/space.ts';
+import { keptAfterExpiryMs, spentUses } from '../bindings/token-uses.ts';
 
 /** The stored value. `at` and `expiresAt` are in Unix milliseconds. */
 export const issuedTokenSchema = z.object({

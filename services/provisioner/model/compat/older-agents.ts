@@ -1,23 +1,23 @@
 // Adapts renewals and updates to agents of 0.3.0. They report only their last run, so the site infers their credentials.
 // Remove it when the services stop supporting those agents.
 
-import type { RunId } from '../../../../shared/model/identity.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
 import {
   type Credential,
   type CredentialId,
   type CredentialKind,
   credentialId,
   earliestExpiry,
-} from '../../../../shared/model/installation.js';
-import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles } from '../delivery.js';
-import type { Inventory } from '../inventory.js';
+} from '../../../../shared/model/installation.ts';
+import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles } from '../delivery.ts';
+import type { Inventory } from '../inventory.ts';
 import {
   failedOnNode,
   type RecordedInstallation,
   type RenewalFailure,
   type WaitingRenewal,
-} from '../node-record.js';
-import { createdAt } from '../run-id.js';
+} from '../node-record.ts';
+import { createdAt } from '../run-id.ts';
 
 /** A node's credentials, and how the site knows them. */
 export type NodeCredentials = Pick<RecordedInstallation, 'credentials' | 'source'>;

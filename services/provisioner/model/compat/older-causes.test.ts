@@ -1,22 +1,22 @@
 import { expect, it } from 'vitest';
-import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
-import { cutOffPrefix, upgradeFailedPrefix } from '../../../../shared/model/activation-failure.js';
-import { fallbackMessage } from '../../../../shared/model/agent-upgrade.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { run } from '../../../../test/support/harnesses/waits-harness.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { diagnose } from '../../monitoring/diagnosis/diagnose.js';
-import { configuredElsewhere } from '../../state/records/record-change.js';
-import { createRecordJournal, openRecordJournal } from '../../state/store/local/record-journal.js';
-import { parseRow } from '../../state/store/postgres/record-format.js';
-import { downloadDeferral } from '../agent-upgrade.js';
-import { issuerUnavailable } from '../join.js';
-import type { NodeRecord } from '../node-record.js';
-import { allPartitions } from '../partition.js';
-import { activationCauseOf } from './older-causes.js';
+import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
+import { cutOffPrefix, upgradeFailedPrefix } from '../../../../shared/model/activation-failure.ts';
+import { fallbackMessage } from '../../../../shared/model/agent-upgrade.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { run } from '../../../../test/support/harnesses/waits-harness.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { diagnose } from '../../monitoring/diagnosis/diagnose.ts';
+import { configuredElsewhere } from '../../state/records/record-change.ts';
+import { createRecordJournal, openRecordJournal } from '../../state/store/local/record-journal.ts';
+import { parseRow } from '../../state/store/postgres/record-format.ts';
+import { downloadDeferral } from '../agent-upgrade.ts';
+import { issuerUnavailable } from '../join.ts';
+import type { NodeRecord } from '../node-record.ts';
+import { allPartitions } from '../partition.ts';
+import { activationCauseOf } from './older-causes.ts';
 
 /** Reads a record from both stores. */
 async function stored(over: Partial<NodeRecord>): Promise<NodeRecord> {

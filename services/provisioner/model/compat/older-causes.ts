@@ -6,10 +6,10 @@ import {
   activationCauses,
   rollbackFailedPrefix,
   rollbackIncompletePrefix,
-} from '../../../../shared/model/activation-failure.js';
-import type { StepName } from '../event.js';
-import type { NodeRecord, RecordedRun, RecordedUpdate } from '../node-record.js';
-import type { DeferralCause } from '../outcome.js';
+} from '../../../../shared/model/activation-failure.ts';
+import type { StepName } from '../event.ts';
+import type { NodeRecord, RecordedRun, RecordedUpdate } from '../node-record.ts';
+import type { DeferralCause } from '../outcome.ts';
 
 const activationPatterns: readonly (readonly [RegExp, ActivationCause])[] = [
   [new RegExp(`^(?:${rollbackFailedPrefix}|${rollbackIncompletePrefix})`), 'ROLLBACK_FAILED'],

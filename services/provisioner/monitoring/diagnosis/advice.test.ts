@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { renderAdvice } from '../../../../shared/model/advice.js';
-import { causes, deferrals, helperFailures, recordFailures } from '../../../../shared/model/causes.js';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { run } from '../../../../test/support/harnesses/waits-harness.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { toWait } from '../../api/convert-host.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { circumstancesOf } from './circumstances.js';
-import { diagnose } from './diagnose.js';
-import { rules } from './rules.js';
-import type { SiteState } from './subject.js';
+import { renderAdvice } from '../../../../shared/model/advice.ts';
+import { causes, deferrals, helperFailures, recordFailures } from '../../../../shared/model/causes.ts';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { run } from '../../../../test/support/harnesses/waits-harness.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { toWait } from '../../api/convert-host.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { circumstancesOf } from './circumstances.ts';
+import { diagnose } from './diagnose.ts';
+import { rules } from './rules.ts';
+import type { SiteState } from './subject.ts';
 
 const now = Date.UTC(2030, 0, 1);
 const plain = { hasProfiles: true, hasHelper: false, isCluster: false, isPublishing: false };

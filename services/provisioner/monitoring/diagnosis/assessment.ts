@@ -1,13 +1,13 @@
 // Detects the findings that come from a confirmed node's assessment, which is the stored summary of its plan.
 
-import { findCause } from '../../../../shared/model/causes.js';
-import { hasUncertainFiles } from '../../model/failed-update.js';
-import type { Assessment } from '../../model/node-record.js';
-import { refusalReason } from '../../model/outcome.js';
-import { hasUnknownContent } from '../../model/unknown-content.js';
-import { explain, plannedCause } from './circumstances.js';
-import { replacementOf } from './machines.js';
-import type { Detected, Subject } from './subject.js';
+import { findCause } from '../../../../shared/model/causes.ts';
+import { hasUncertainFiles } from '../../model/failed-update.ts';
+import type { Assessment } from '../../model/node-record.ts';
+import { refusalReason } from '../../model/outcome.ts';
+import { hasUnknownContent } from '../../model/unknown-content.ts';
+import { explain, plannedCause } from './circumstances.ts';
+import { replacementOf } from './machines.ts';
+import type { Detected, Subject } from './subject.ts';
 
 /** A record lacks the plan's message, because viewers may not see it. */
 export const showMessage = 'Run "slipway plan NAME", which shows the message';

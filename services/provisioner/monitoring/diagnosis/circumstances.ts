@@ -1,12 +1,12 @@
 // Fits the meaning and the remedy of a cause to a site and a node.
 
-import { type Circumstances, fillIn } from '../../../../shared/model/advice.js';
-import { findCause } from '../../../../shared/model/causes.js';
-import { emptyStoreAdvice } from '../../../../shared/model/empty-store.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import { isEmptyStore } from '../../model/binding.js';
-import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
-import type { Occurrence, SiteTraits, Subject } from './subject.js';
+import { type Circumstances, fillIn } from '../../../../shared/model/advice.ts';
+import { findCause } from '../../../../shared/model/causes.ts';
+import { emptyStoreAdvice } from '../../../../shared/model/empty-store.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import { isEmptyStore } from '../../model/binding.ts';
+import { lastFinishedRun, type NodeRecord } from '../../model/node-record.ts';
+import type { Occurrence, SiteTraits, Subject } from './subject.ts';
 
 /** @param record omit it for advice about several nodes */
 export function circumstancesOf(traits: SiteTraits = {}, record?: NodeRecord): Circumstances {

@@ -1,21 +1,21 @@
 // Detects the findings about a node's credentials and their renewal.
 
 import { posix } from 'node:path';
-import { isWithdrawn } from '../../../../shared/model/causes.js';
-import { credentialId, describeCredential } from '../../../../shared/model/installation.js';
+import { isWithdrawn } from '../../../../shared/model/causes.ts';
+import { credentialId, describeCredential } from '../../../../shared/model/installation.ts';
 import {
   currentInstallation,
   knownCredentials,
   overdueExpiry,
   unusableCredentials,
-} from '../../model/credential-lifetime.js';
-import { faultTexts, renewalFailureOf } from '../../model/node-condition.js';
-import type { NodeRecord, RecordedUpdate } from '../../model/node-record.js';
-import { refusalReason } from '../../model/outcome.js';
-import { currentWait } from '../../model/waiting-renewals.js';
-import { formatTimestamp } from './format.js';
-import type { Detected, Subject } from './subject.js';
-import { describeFailure, type Failure } from './updates.js';
+} from '../../model/credential-lifetime.ts';
+import { faultTexts, renewalFailureOf } from '../../model/node-condition.ts';
+import type { NodeRecord, RecordedUpdate } from '../../model/node-record.ts';
+import { refusalReason } from '../../model/outcome.ts';
+import { currentWait } from '../../model/waiting-renewals.ts';
+import { formatTimestamp } from './format.ts';
+import type { Detected, Subject } from './subject.ts';
+import { describeFailure, type Failure } from './updates.ts';
 
 export function credentialsExpired(subject: Subject): Detected {
   const expiresAt = overdueExpiryOf(subject);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import type { RunId } from '../../../../shared/model/identity.js';
-import type { Credential } from '../../../../shared/model/installation.js';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.js';
-import { updated } from '../../state/records/apply-update-event.js';
-import { diagnose } from './diagnose.js';
-import { problemReasons } from './problems.js';
-import type { SiteState } from './subject.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import type { Credential } from '../../../../shared/model/installation.ts';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.ts';
+import { updated } from '../../state/records/apply-update-event.ts';
+import { diagnose } from './diagnose.ts';
+import { problemReasons } from './problems.ts';
+import type { SiteState } from './subject.ts';
 
 const now = Date.UTC(2040, 0, 1);
 const hour = 3_600_000;

@@ -1,15 +1,15 @@
 // Diagnoses a node. Every view of a node's health presents this result.
 
-import { pausedAdvice } from '../../../../shared/grpc/obstacle.js';
-import { renderAdvice, type Step, stepsOf } from '../../../../shared/model/advice.js';
-import { contentFailureOf } from '../../model/content-failure.js';
-import type { Diagnosis, Finding, Health } from '../../model/finding.js';
-import { conditionOf } from '../../model/node-condition.js';
-import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.js';
-import { circumstancesOf } from './circumstances.js';
-import { describeConflict, replacementOf } from './machines.js';
-import { type FindingCode, findingCodes, rules } from './rules.js';
-import type { Occurrence, SiteState, Subject } from './subject.js';
+import { pausedAdvice } from '../../../../shared/grpc/obstacle.ts';
+import { renderAdvice, type Step, stepsOf } from '../../../../shared/model/advice.ts';
+import { contentFailureOf } from '../../model/content-failure.ts';
+import type { Diagnosis, Finding, Health } from '../../model/finding.ts';
+import { conditionOf } from '../../model/node-condition.ts';
+import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.ts';
+import { circumstancesOf } from './circumstances.ts';
+import { describeConflict, replacementOf } from './machines.ts';
+import { type FindingCode, findingCodes, rules } from './rules.ts';
+import type { Occurrence, SiteState, Subject } from './subject.ts';
 
 export type NodeDiagnosis = Diagnosis<FindingCode> & Pick<SiteState, 'traits' | 'failedProfiles'>;
 

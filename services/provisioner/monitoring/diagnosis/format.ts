@@ -1,6 +1,6 @@
 // Formatting functions for the messages of findings and waits.
 
-import { formatDuration } from '../../../../shared/config/durations.js';
+import { formatDuration } from '../../../../shared/config/durations.ts';
 
 /** Formats Unix milliseconds to the second: `2030-01-01T00:00:00Z`. */
 export function formatTimestamp(moment: number): string {

@@ -1,12 +1,12 @@
 // Detects the findings about which machine uses a node's name, and whether it is still there.
 
-import { displayAddress } from '../../../../shared/model/route.js';
-import { keylessAdvice } from '../../../../shared/refusals/advice.js';
-import { runningClone } from '../../model/node-condition.js';
-import { isWithin } from '../../model/node-past.js';
-import { checkInResolutionMs, type NodeRecord } from '../../model/node-record.js';
-import { isNotSeenSinceRestore } from '../../model/restored.js';
-import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subject.js';
+import { displayAddress } from '../../../../shared/model/route.ts';
+import { keylessAdvice } from '../../../../shared/refusals/advice.ts';
+import { runningClone } from '../../model/node-condition.ts';
+import { isWithin } from '../../model/node-past.ts';
+import { checkInResolutionMs, type NodeRecord } from '../../model/node-record.ts';
+import { isNotSeenSinceRestore } from '../../model/restored.ts';
+import type { Detected, NameClaim, Occurrence, SiteState, Subject } from './subject.ts';
 
 /** Exceeds the check-in interval of 500,000 nodes, which is 83 minutes. */
 const maxSilenceMs = 2 * 3_600_000;

@@ -1,7 +1,7 @@
 // Derives the shorter lists of problems in ListNodeProblems, GetHost and the metrics from a node's findings.
 
-import type { Finding } from '../../model/finding.js';
-import type { FindingCode } from './rules.js';
+import type { Finding } from '../../model/finding.ts';
+import type { FindingCode } from './rules.ts';
 
 export const driftReasons = ['OUTDATED', 'PROFILE_LOST', 'CONDITION_UNKNOWN'] as const;
 

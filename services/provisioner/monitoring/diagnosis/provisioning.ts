@@ -1,17 +1,17 @@
 // Detects the findings of a node that is not confirmed.
 
-import { pausedAdvice } from '../../../../shared/grpc/obstacle.js';
-import type { Advice } from '../../../../shared/model/advice.js';
-import { causes, findCause } from '../../../../shared/model/causes.js';
-import { count } from '../../../../shared/text.js';
+import { pausedAdvice } from '../../../../shared/grpc/obstacle.ts';
+import type { Advice } from '../../../../shared/model/advice.ts';
+import { causes, findCause } from '../../../../shared/model/causes.ts';
+import { count } from '../../../../shared/text.ts';
 import {
   isRefusedNewcomer,
   lastFinishedRun,
   type NodeRecord,
   type RecordedRun,
-} from '../../model/node-record.js';
-import { explain } from './circumstances.js';
-import type { Detected, Subject } from './subject.js';
+} from '../../model/node-record.ts';
+import { explain } from './circumstances.ts';
+import type { Detected, Subject } from './subject.ts';
 
 const forgetIfGone = 'If the machine is gone for good, run "slipway identity forget NAME"';
 

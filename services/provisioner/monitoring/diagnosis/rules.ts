@@ -1,15 +1,15 @@
 // The table of findings. Run "npm run docs" after a change, to update the manual.
 
-import { type Advice, only, step, stepsOf } from '../../../../shared/model/advice.js';
-import { causes } from '../../../../shared/model/causes.js';
-import type { Health, Severity } from '../../model/finding.js';
-import * as assessment from './assessment.js';
-import * as credentials from './credentials.js';
-import * as machines from './machines.js';
-import * as provisioning from './provisioning.js';
-import * as services from './services.js';
-import type { Detected, Subject } from './subject.js';
-import * as updates from './updates.js';
+import { type Advice, only, step, stepsOf } from '../../../../shared/model/advice.ts';
+import { causes } from '../../../../shared/model/causes.ts';
+import type { Health, Severity } from '../../model/finding.ts';
+import * as assessment from './assessment.ts';
+import * as credentials from './credentials.ts';
+import * as machines from './machines.ts';
+import * as provisioning from './provisioning.ts';
+import * as services from './services.ts';
+import type { Detected, Subject } from './subject.ts';
+import * as updates from './updates.ts';
 
 export interface Rule {
   readonly severity: Severity;

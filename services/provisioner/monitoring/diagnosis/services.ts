@@ -1,15 +1,15 @@
 // Detects the findings about a node's services: those that may not be in the state that its files describe.
 
-import { type Advice, only, step } from '../../../../shared/model/advice.js';
-import { causes } from '../../../../shared/model/causes.js';
+import { type Advice, only, step } from '../../../../shared/model/advice.ts';
+import { causes } from '../../../../shared/model/causes.ts';
 import {
   nodeHooksName,
   type ServiceProblem,
   type UnstoppedService,
-} from '../../../../shared/model/installation.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { isUncheckedTarget, rollbackFailedSince, serviceProblemsOf } from '../../model/service-problems.js';
-import type { Detected, Subject } from './subject.js';
+} from '../../../../shared/model/installation.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { isUncheckedTarget, rollbackFailedSince, serviceProblemsOf } from '../../model/service-problems.ts';
+import type { Detected, Subject } from './subject.ts';
 
 /** The step after a repair by hand. */
 export const acknowledge: Advice = [

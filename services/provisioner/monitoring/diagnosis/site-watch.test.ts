@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { SiteWatch } from './site-watch.js';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { SiteWatch } from './site-watch.ts';
 
 test.each([
   [1_000, 'SHA256:new'],

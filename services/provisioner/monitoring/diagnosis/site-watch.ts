@@ -1,13 +1,13 @@
 // Caches the site's state for diagnoses: the refused machines from discovery, and the rollouts from the store.
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Refusal, RefusalList, RefusalQuery } from '../../../../shared/refusals/recent-refusals.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { type Diagnose, diagnose } from './diagnose.js';
-import { claimTtlMs } from './machines.js';
-import type { NameClaim, SiteState, SiteTraits } from './subject.js';
+import { type Clock, waitAtMost } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Refusal, RefusalList, RefusalQuery } from '../../../../shared/refusals/recent-refusals.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { type Diagnose, diagnose } from './diagnose.ts';
+import { claimTtlMs } from './machines.ts';
+import type { NameClaim, SiteState, SiteTraits } from './subject.ts';
 
 export interface RolloutState extends Pick<SiteState, 'missedUpdates' | 'queuedIn' | 'failedProfiles'> {
   /** The IDs that `queuedIn` can return. */

@@ -1,10 +1,10 @@
 // Defines the input and the result of a diagnosis rule.
 
-import type { Advice, Circumstances } from '../../../../shared/model/advice.js';
-import type { Refusal } from '../../../../shared/refusals/recent-refusals.js';
-import type { EnrolmentClosure } from '../../model/binding.js';
-import type { Health } from '../../model/finding.js';
-import type { Assessment, MissedUpdate, NodeRecord } from '../../model/node-record.js';
+import type { Advice, Circumstances } from '../../../../shared/model/advice.ts';
+import type { Refusal } from '../../../../shared/refusals/recent-refusals.ts';
+import type { EnrolmentClosure } from '../../model/binding.ts';
+import type { Health } from '../../model/finding.ts';
+import type { Assessment, MissedUpdate, NodeRecord } from '../../model/node-record.ts';
 
 /** A machine that was refused a bound name, because it has another key. Times are Unix milliseconds. */
 export interface NameClaim {

@@ -1,9 +1,9 @@
 // Detects the findings about a node's updates and upgrades.
 
-import { only, type Step, step } from '../../../../shared/model/advice.js';
-import { describeProgress } from '../../../../shared/model/agent-upgrade.js';
-import { activeDownload, currentFallback, isProving } from '../../model/agent-upgrade.js';
-import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
+import { only, type Step, step } from '../../../../shared/model/advice.ts';
+import { describeProgress } from '../../../../shared/model/agent-upgrade.ts';
+import { activeDownload, currentFallback, isProving } from '../../model/agent-upgrade.ts';
+import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.ts';
 import {
   isOpen,
   isUpToDate,
@@ -11,11 +11,11 @@ import {
   type MissedUpdate,
   type NodeRecord,
   type RecordedUpdate,
-} from '../../model/node-record.js';
-import { isSameRelease } from '../../model/release-version.js';
-import { explain } from './circumstances.js';
-import { formatTimestamp } from './format.js';
-import type { Detected, Occurrence, Subject } from './subject.js';
+} from '../../model/node-record.ts';
+import { isSameRelease } from '../../model/release-version.ts';
+import { explain } from './circumstances.ts';
+import { formatTimestamp } from './format.ts';
+import type { Detected, Occurrence, Subject } from './subject.ts';
 
 /** The part of an update or a renewal that describes its failure. */
 export type Failure = Pick<

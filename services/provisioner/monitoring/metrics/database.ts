@@ -1,7 +1,7 @@
 // Registers the metrics of a cluster's database. They stay at zero with the embedded store.
 
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { DatabaseHealth } from '../../state/store/database-health.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { DatabaseHealth } from '../../state/store/database-health.ts';
 
 export function registerDatabaseMetrics(metrics: Metrics, database: DatabaseHealth | undefined): void {
   metrics.gauge({

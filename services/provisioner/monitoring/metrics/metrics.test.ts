@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
-import { Metrics } from '../../../../shared/telemetry/metrics.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { EventLogStatus } from '../status/status.js';
-import { createMeters, registerGauges } from './metrics.js';
+import { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { EventLogStatus } from '../status/status.ts';
+import { createMeters, registerGauges } from './metrics.ts';
 
 const prefix = 'slipway_provisioner_';
 

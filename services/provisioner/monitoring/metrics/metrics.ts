@@ -1,17 +1,17 @@
 // Defines the provisioner's Prometheus metrics.
 
-import { helperFailures, runFailures, upgradeFailures } from '../../../../shared/model/causes.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { HelperObservation } from '../../content/helper/site-helper.js';
-import type { AttemptObserver, NodeRpc } from '../../cycle/node-client/node-client.js';
-import { hostStates } from '../../cycle/queue/admission.js';
-import type { SchedulerStatus } from '../../cycle/queue/scheduler.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { CallCode } from '../../model/node-agent.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.js';
-import { type RefusalReason, refusalReason } from '../../model/outcome.js';
-import type { EventLogStatus } from '../status/status.js';
+import { helperFailures, runFailures, upgradeFailures } from '../../../../shared/model/causes.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { HelperObservation } from '../../content/helper/site-helper.ts';
+import type { AttemptObserver, NodeRpc } from '../../cycle/node-client/node-client.ts';
+import { hostStates } from '../../cycle/queue/admission.ts';
+import type { SchedulerStatus } from '../../cycle/queue/scheduler.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { CallCode } from '../../model/node-agent.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { FailureReason, OutcomeKind, UpgradeFailureReason } from '../../model/outcome.ts';
+import { type RefusalReason, refusalReason } from '../../model/outcome.ts';
+import type { EventLogStatus } from '../status/status.ts';
 
 /** Updates the counters and histograms from events and calls. */
 export interface Meters extends EventSink, AttemptObserver {

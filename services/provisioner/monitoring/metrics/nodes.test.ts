@@ -1,15 +1,15 @@
 import { expect, it, vi } from 'vitest';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { Metrics } from '../../../../shared/telemetry/metrics.js';
-import { watchOf } from '../../../../test/support/diagnosis.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { HealthCache } from '../selection/health-cache.js';
-import { createNodeMetrics } from './nodes.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import { watchOf } from '../../../../test/support/diagnosis.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { HealthCache } from '../selection/health-cache.ts';
+import { createNodeMetrics } from './nodes.ts';
 
 /** Each node has its state, and the seconds until its credentials expire. They were issued an hour ago. */
 function started(nodes: readonly [NodeRecord['state'], number?][]) {

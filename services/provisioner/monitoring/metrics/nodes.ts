@@ -1,17 +1,17 @@
 // Provides the metrics about the nodes that this process owns, and warns while some have expired credentials.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { isWithdrawn } from '../../../../shared/model/causes.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { EventSink } from '../../model/event.js';
-import { healths } from '../../model/finding.js';
-import { nodeConditions, nodeStates } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { driftReasons } from '../diagnosis/problems.js';
-import { type FindingCode, findingCodes } from '../diagnosis/rules.js';
-import type { HealthCache } from '../selection/health-cache.js';
-import { sumByKey, type Tally } from '../selection/tally.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { isWithdrawn } from '../../../../shared/model/causes.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import type { EventSink } from '../../model/event.ts';
+import { healths } from '../../model/finding.ts';
+import { nodeConditions, nodeStates } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { driftReasons } from '../diagnosis/problems.ts';
+import { type FindingCode, findingCodes } from '../diagnosis/rules.ts';
+import type { HealthCache } from '../selection/health-cache.ts';
+import { sumByKey, type Tally } from '../selection/tally.ts';
 
 export interface NodeMetricsOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly metrics: Metrics;

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { sampleProblem } from '../../../../test/support/provisioning-events.js';
-import type { SiteProblem } from '../../model/problem.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { ProblemAnnouncer } from './announcer.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { sampleProblem } from '../../../../test/support/provisioning-events.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { ProblemAnnouncer } from './announcer.ts';
 
 const warning: SiteProblem = { ...sampleProblem, severity: 'WARNING' };
 const [started, ended] = ['PROBLEM_STARTED', 'PROBLEM_ENDED'];

@@ -3,13 +3,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { clip } from '../../../../shared/text.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { problemKey, type SiteProblem, severities } from '../../model/problem.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { siteEntry } from '../../state/store/space.js';
-import type { ProblemKind } from './kinds.js';
+import { clip } from '../../../../shared/text.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { problemKey, type SiteProblem, severities } from '../../model/problem.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { siteEntry } from '../../state/store/space.ts';
+import type { ProblemKind } from './kinds.ts';
 
 export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;

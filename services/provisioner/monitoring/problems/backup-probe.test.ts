@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { Binding } from '../../model/binding.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { BackupProbe } from './backup-probe.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { Binding } from '../../model/binding.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { BackupProbe } from './backup-probe.ts';
 
 const dayMs = 86_400_000;
 

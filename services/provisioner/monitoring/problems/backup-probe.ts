@@ -1,11 +1,11 @@
 // Records the time of the last backup, and detects bindings, revisions and secrets that have lacked one for too long.
 
 import * as z from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import type { Binding } from '../../model/binding.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, siteEntry } from '../../state/store/space.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import type { Binding } from '../../model/binding.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, siteEntry } from '../../state/store/space.ts';
 
 export interface BackupProbeOptions {
   /** The setting `backup_within`. 0 turns the check off. */

@@ -2,22 +2,22 @@
 // for each. A row without `endsOn` must outlast ten years in which nothing else happens.
 
 import { describe, expect, test } from 'vitest';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import { run } from '../../../../test/support/harnesses/waits-harness.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { Assessment, NodeRecord, RecordedUpdate } from '../../model/node-record.js';
-import { KnownCertificates } from '../../operator/certificates/known-certificates.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { RolloutAttention } from '../../updates/rollouts/attention.js';
-import { diagnose } from '../diagnosis/diagnose.js';
-import { type FindingCode, findingCodes } from '../diagnosis/rules.js';
-import type { SiteState } from '../diagnosis/subject.js';
-import { BackupProbe } from './backup-probe.js';
-import { type ProblemKind, problemKinds } from './kinds.js';
-import { findProblems, type ProblemSources } from './problems.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import { run } from '../../../../test/support/harnesses/waits-harness.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { Assessment, NodeRecord, RecordedUpdate } from '../../model/node-record.ts';
+import { KnownCertificates } from '../../operator/certificates/known-certificates.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { RolloutAttention } from '../../updates/rollouts/attention.ts';
+import { diagnose } from '../diagnosis/diagnose.ts';
+import { type FindingCode, findingCodes } from '../diagnosis/rules.ts';
+import type { SiteState } from '../diagnosis/subject.ts';
+import { BackupProbe } from './backup-probe.ts';
+import { type ProblemKind, problemKinds } from './kinds.ts';
+import { findProblems, type ProblemSources } from './problems.ts';
 
 const hourMs = 3_600_000;
 const dayMs = 24 * hourMs;

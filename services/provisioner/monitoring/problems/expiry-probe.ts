@@ -1,14 +1,14 @@
 // Reads the validity of the certificates and tokens in files, and of discovery's certificate.
 
-import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import { certificateValidities, type Validity } from '../../../../shared/tls/expiry.js';
-import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import { decodeToken } from '../../../../shared/trust/compact-token.js';
-import { presentedCertificates } from '../../cycle/sightings/presented-certificates.js';
-import type { WatchStatus } from '../../cycle/sightings/watch.js';
-import type { StaleFile } from '../status/credentials.js';
+import { errorCode, ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import { certificateValidities, type Validity } from '../../../../shared/tls/expiry.ts';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.ts';
+import { decodeToken } from '../../../../shared/trust/compact-token.ts';
+import { presentedCertificates } from '../../cycle/sightings/presented-certificates.ts';
+import type { WatchStatus } from '../../cycle/sightings/watch.ts';
+import type { StaleFile } from '../status/credentials.ts';
 
 const handshakeTimeoutMs = 5_000;
 

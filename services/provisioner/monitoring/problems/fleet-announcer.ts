@@ -9,13 +9,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import type { FleetCause, FleetView } from '../../model/attention.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { problemKey } from '../../model/problem.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { siteEntry } from '../../state/store/space.js';
-import { levelOf, problemSchema, quiet, startDelayMs } from './announcer.js';
+import type { FleetCause, FleetView } from '../../model/attention.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { problemKey } from '../../model/problem.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { siteEntry } from '../../state/store/space.ts';
+import { levelOf, problemSchema, quiet, startDelayMs } from './announcer.ts';
 
 export interface FleetAnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;

@@ -1,6 +1,6 @@
 // Lists the kinds of problem, each with its meaning, default severity and remedy. Run "npm run docs" after a change.
 
-import type { SiteProblem } from '../../model/problem.js';
+import type { SiteProblem } from '../../model/problem.ts';
 
 interface KindOfProblem {
   readonly severity: SiteProblem['severity'];

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ListedOperator } from '../../model/operator-certificate.js';
-import { operatorExpiries } from './operator-expiry.js';
+import type { ListedOperator } from '../../model/operator-certificate.ts';
+import { operatorExpiries } from './operator-expiry.ts';
 
 const dayMs = 86_400_000;
 const now = Date.UTC(2030, 0, 1);

@@ -1,7 +1,7 @@
 // Finds the operators' certificates that are in use, and near or past their expiry.
 
-import { type ExpiryWarning, expiryWarnings, type Validity } from '../../../../shared/tls/expiry.js';
-import { holderOf, type ListedOperator, reliedOn } from '../../model/operator-certificate.js';
+import { type ExpiryWarning, expiryWarnings, type Validity } from '../../../../shared/tls/expiry.ts';
+import { holderOf, type ListedOperator, reliedOn } from '../../model/operator-certificate.ts';
 
 export interface OperatorExpiry extends ExpiryWarning {
   /** The holder's name for a command, or a placeholder if a shell or a chat could misread it. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { findProblems, type ProblemSources, readinessOf } from './problems.js';
-import { type SizeSources, sizeLimits } from './size-limits.js';
+import { findProblems, type ProblemSources, readinessOf } from './problems.ts';
+import { type SizeSources, sizeLimits } from './size-limits.ts';
 
 const healthy = {
   credentials: [],

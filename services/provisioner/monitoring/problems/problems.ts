@@ -1,29 +1,29 @@
 // Derives the list of the site's problems from the state of the components, and readiness from that list.
 
-import { noRevisionMessage } from '../../../../shared/grpc/obstacle.js';
-import { emptyStoreAdvice } from '../../../../shared/model/empty-store.js';
-import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import { count } from '../../../../shared/text.js';
-import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.js';
-import { siteAdminName } from '../../../../shared/tls/site-admin.js';
-import type { TlsFiles } from '../../../../shared/tls/tls-files.js';
-import type { Membership } from '../../cluster/membership.js';
-import { joinPrefix, type PeerSettings } from '../../cluster/peer-settings.js';
-import type { ProfileSource } from '../../content/profiles/profile-source.js';
-import type { Breaker } from '../../cycle/queue/breaker.js';
-import type { CopyGuard } from '../../cycle/sightings/copy-guard.js';
-import type { Sightings } from '../../cycle/sightings/sightings.js';
-import { type EnrolmentClosure, enrolmentClosures, isEmptyStore } from '../../model/binding.js';
-import type { ListedOperator } from '../../model/operator-certificate.js';
-import type { SiteProblem } from '../../model/problem.js';
-import type { EventStore } from '../../state/events/log/event-store.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { DatabaseHealth } from '../../state/store/database-health.js';
-import type { CredentialState, StaleFile } from '../status/credentials.js';
-import type { Webhooks } from '../webhooks/webhooks.js';
-import { type ProblemKind, problemKinds } from './kinds.js';
-import { operatorExpiries } from './operator-expiry.js';
-import type { SizeLimit } from './size-limits.js';
+import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
+import { emptyStoreAdvice } from '../../../../shared/model/empty-store.ts';
+import type { Readiness } from '../../../../shared/telemetry/monitor.ts';
+import { count } from '../../../../shared/text.ts';
+import { expiryWarnings, tlsValidities, type Validity } from '../../../../shared/tls/expiry.ts';
+import { siteAdminName } from '../../../../shared/tls/site-admin.ts';
+import type { TlsFiles } from '../../../../shared/tls/tls-files.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import { joinPrefix, type PeerSettings } from '../../cluster/peer-settings.ts';
+import type { ProfileSource } from '../../content/profiles/profile-source.ts';
+import type { Breaker } from '../../cycle/queue/breaker.ts';
+import type { CopyGuard } from '../../cycle/sightings/copy-guard.ts';
+import type { Sightings } from '../../cycle/sightings/sightings.ts';
+import { type EnrolmentClosure, enrolmentClosures, isEmptyStore } from '../../model/binding.ts';
+import type { ListedOperator } from '../../model/operator-certificate.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import type { EventStore } from '../../state/events/log/event-store.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { DatabaseHealth } from '../../state/store/database-health.ts';
+import type { CredentialState, StaleFile } from '../status/credentials.ts';
+import type { Webhooks } from '../webhooks/webhooks.ts';
+import { type ProblemKind, problemKinds } from './kinds.ts';
+import { operatorExpiries } from './operator-expiry.ts';
+import type { SizeLimit } from './size-limits.ts';
 
 /** The sources that need I/O, which the fault simulation omits. */
 export interface PolledSources {

@@ -1,9 +1,9 @@
 // Announces everything that needs an operator: the listed problems, and the other causes that `slipway status` shows.
 
-import type { FleetView, SiteAttention } from '../../model/attention.js';
-import type { SiteProblem } from '../../model/problem.js';
-import { type AnnouncerOptions, type ObservedProblem, ProblemAnnouncer } from './announcer.js';
-import { FleetAnnouncer } from './fleet-announcer.js';
+import type { FleetView, SiteAttention } from '../../model/attention.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import { type AnnouncerOptions, type ObservedProblem, ProblemAnnouncer } from './announcer.ts';
+import { FleetAnnouncer } from './fleet-announcer.ts';
 
 /** Methods reject with the store's error. */
 export class SiteAnnouncer {

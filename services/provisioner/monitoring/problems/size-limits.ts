@@ -1,9 +1,9 @@
 // Measures the site against the limits that it can outgrow.
 
-import { maxDiscoveryBindings } from '../../../../shared/model/binding-limit.js';
-import { maxRevocations } from '../../../../shared/trust/stored-revocations.js';
-import type { ProfileSize } from '../../content/profiles/sizes.js';
-import type { InstanceCapacity } from '../../cycle/node-client/tunnels.js';
+import { maxDiscoveryBindings } from '../../../../shared/model/binding-limit.ts';
+import { maxRevocations } from '../../../../shared/trust/stored-revocations.ts';
+import type { ProfileSize } from '../../content/profiles/sizes.ts';
+import type { InstanceCapacity } from '../../cycle/node-client/tunnels.ts';
 
 export interface SizeLimit extends ProfileSize {
   readonly subject: string;

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { StoreError } from '../../state/store/log-store.js';
-import { StoreProbe } from './store-probe.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { StoreError } from '../../state/store/log-store.ts';
+import { StoreProbe } from './store-probe.ts';
 
 it('reports a failed write until its own write succeeds, and leaves no entry', async () => {
   const store = new MemoryKeyedStore();

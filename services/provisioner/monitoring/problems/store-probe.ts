@@ -3,11 +3,11 @@
 import { existsSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import * as z from 'zod';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { copyIdOf } from '../../state/store/local/copy-id.js';
-import { logFolderOf } from '../../state/store/local/open.js';
-import { StoreError } from '../../state/store/log-store.js';
-import { siteEntry } from '../../state/store/space.js';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { copyIdOf } from '../../state/store/local/copy-id.ts';
+import { logFolderOf } from '../../state/store/local/open.ts';
+import { StoreError } from '../../state/store/log-store.ts';
+import { siteEntry } from '../../state/store/space.ts';
 
 /** A smaller write could fit into the file's last block on a full disk. */
 const padding = ' '.repeat(8_192);

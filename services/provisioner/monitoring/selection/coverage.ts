@@ -1,7 +1,7 @@
 // Checks that the members' surveys cover each node exactly once.
 
-import { partitionCount } from '../../model/partition.js';
-import type { Query, Survey } from './own-nodes.js';
+import { partitionCount } from '../../model/partition.ts';
+import type { Query, Survey } from './own-nodes.ts';
 
 /** Why another member gave no survey. */
 export interface PeerFailure {

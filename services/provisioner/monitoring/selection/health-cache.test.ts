@@ -1,11 +1,11 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test, vi } from 'vitest';
-import { quietSite } from '../../../../test/support/diagnosis.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { type RolloutState, SiteWatch } from '../diagnosis/site-watch.js';
-import { HealthCache } from './health-cache.js';
+import { quietSite } from '../../../../test/support/diagnosis.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { type RolloutState, SiteWatch } from '../diagnosis/site-watch.ts';
+import { HealthCache } from './health-cache.ts';
 
 async function countedFleet(size: number) {
   const clock = new FakeClock();

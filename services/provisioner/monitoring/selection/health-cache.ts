@@ -2,12 +2,12 @@
 // so that a change of one node costs only its shard. Time and routine check-ins take effect when the count expires.
 
 import { setImmediate } from 'node:timers/promises';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { SiteWatch } from '../diagnosis/site-watch.js';
-import { mergeTallies, type Tally, tally } from './tally.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { SiteWatch } from '../diagnosis/site-watch.ts';
+import { mergeTallies, type Tally, tally } from './tally.ts';
 
 export interface HealthCacheOptions {
   readonly records: Pick<NodeRecords, 'get' | 'all' | 'size' | 'partitions'>;

@@ -1,21 +1,21 @@
 // Lists and counts the nodes that this process owns. It has their records in memory, so no filter needs the store.
 
 import { setImmediate } from 'node:timers/promises';
-import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { matchesGlob } from '../../../../shared/model/name-pattern.js';
-import type { DataTable } from '../../content/profiles/data-table.js';
-import { maxReloadWaitMs, type ProfileSource } from '../../content/profiles/profile-source.js';
-import type { Assessment, NodeRecord } from '../../model/node-record.js';
-import type { NodeSelection } from '../../model/node-selection.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import { matcherOf } from '../../state/store/local/record-filter.js';
-import type { Page, RecordPager } from '../../state/store/local/record-order.js';
-import type { Diagnose } from '../diagnosis/diagnose.js';
-import type { SiteWatch } from '../diagnosis/site-watch.js';
-import type { HealthCache } from './health-cache.js';
-import { rowMatcherOf } from './row-matcher.js';
-import { mergeSummaries, type Summary, summarise } from './summary.js';
+import { type Clock, waitAtMost } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { matchesGlob } from '../../../../shared/model/name-pattern.ts';
+import type { DataTable } from '../../content/profiles/data-table.ts';
+import { maxReloadWaitMs, type ProfileSource } from '../../content/profiles/profile-source.ts';
+import type { Assessment, NodeRecord } from '../../model/node-record.ts';
+import type { NodeSelection } from '../../model/node-selection.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import { matcherOf } from '../../state/store/local/record-filter.ts';
+import type { Page, RecordPager } from '../../state/store/local/record-order.ts';
+import type { Diagnose } from '../diagnosis/diagnose.ts';
+import type { SiteWatch } from '../diagnosis/site-watch.ts';
+import type { HealthCache } from './health-cache.ts';
+import { rowMatcherOf } from './row-matcher.ts';
+import { mergeSummaries, type Summary, summarise } from './summary.ts';
 
 type StoredCondition = readonly [Identity, Assessment['condition']];
 

@@ -1,9 +1,9 @@
 // Applies a filter's conditions on the data file.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { matchesNamePattern } from '../../../../shared/model/name-pattern.js';
-import { columnName, type DataTable } from '../../content/profiles/data-table.js';
-import type { NodeSelection } from '../../model/node-selection.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
+import { columnName, type DataTable } from '../../content/profiles/data-table.ts';
+import type { NodeSelection } from '../../model/node-selection.ts';
 
 /** A node without a row matches no condition. */
 export function rowMatcherOf(

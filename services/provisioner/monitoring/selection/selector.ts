@@ -1,30 +1,30 @@
 // Selects nodes for every list, count and plan: from the store if it is current and can evaluate the filters, and
 // otherwise from the nodes' owners.
 
-import { sleep } from '../../../../shared/async/clock.js';
-import { suggestion } from '../../../../shared/config/nearest.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { clip, quote } from '../../../../shared/text.js';
-import { columnName, columnProblem } from '../../content/profiles/data-table.js';
-import type { RecordOrder, SortCursor } from '../../model/node-order.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { type NodeSelection, ownerFiltersOf } from '../../model/node-selection.js';
-import { partitionOf } from '../../model/partition.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import { firstInOrder, type Page, RecordPager } from '../../state/store/local/record-order.js';
-import { StoreError } from '../../state/store/log-store.js';
-import type { LogPosition, RecordCount } from '../../state/store/node-record-store.js';
-import { type Coverage, coverageOf, peerTimeoutMs, retries, type SurveyPeers } from './coverage.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { clip, quote } from '../../../../shared/text.ts';
+import { columnName, columnProblem } from '../../content/profiles/data-table.ts';
+import type { RecordOrder, SortCursor } from '../../model/node-order.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { type NodeSelection, ownerFiltersOf } from '../../model/node-selection.ts';
+import { partitionOf } from '../../model/partition.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import { firstInOrder, type Page, RecordPager } from '../../state/store/local/record-order.ts';
+import { StoreError } from '../../state/store/log-store.ts';
+import type { LogPosition, RecordCount } from '../../state/store/node-record-store.ts';
+import { type Coverage, coverageOf, peerTimeoutMs, retries, type SurveyPeers } from './coverage.ts';
 import {
   needsDiagnosis,
   type OwnNodesOptions,
   type Query,
   type Survey,
   surveyOwnNodes,
-} from './own-nodes.js';
-import { type Staleness, StoreReader } from './store-reader.js';
-import { mergeSummaries, type Summary } from './summary.js';
+} from './own-nodes.ts';
+import { type Staleness, StoreReader } from './store-reader.ts';
+import { mergeSummaries, type Summary } from './summary.ts';
 
 export interface SelectorOptions extends OwnNodesOptions {
   readonly records: OwnNodesOptions['records'] & Pick<NodeRecords, 'list' | 'listSorted' | 'count'>;

@@ -1,7 +1,7 @@
 // Reads node records from the store, and asks their owners to confirm that those records are current.
 
-import { sleep } from '../../../../shared/async/clock.js';
-import { withWritesOfOlderMembers } from './compat/unreported-writes.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { withWritesOfOlderMembers } from './compat/unreported-writes.ts';
 import {
   type Coverage,
   coverageOf,
@@ -9,8 +9,8 @@ import {
   peerTimeoutMs,
   retries,
   type SurveyPeers,
-} from './coverage.js';
-import { type OwnNodesOptions, type Query, surveyWrites } from './own-nodes.js';
+} from './coverage.ts';
+import { type OwnNodesOptions, type Query, surveyWrites } from './own-nodes.ts';
 
 export interface StoreReaderOptions extends Pick<OwnNodesOptions, 'records' | 'clock'> {
   readonly surveyPeers?: SurveyPeers | undefined;

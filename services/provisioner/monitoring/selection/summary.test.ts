@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { NodeDiagnosis } from '../diagnosis/diagnose.js';
-import { mergeSummaries, type Summary, summarise } from './summary.js';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { NodeDiagnosis } from '../diagnosis/diagnose.ts';
+import { mergeSummaries, type Summary, summarise } from './summary.ts';
 
 /** Each node has failed an update in the rollout that its name starts with, and so is also outdated. */
 function summaryOf(...names: string[]): Summary {

@@ -1,9 +1,9 @@
 // Counts diagnosed nodes, and merges the counts of a cluster's members.
 
-import type { Finding, Health } from '../../model/finding.js';
-import type { NodeRecord, NodeState } from '../../model/node-record.js';
-import type { Diagnose } from '../diagnosis/diagnose.js';
-import { rules } from '../diagnosis/rules.js';
+import type { Finding, Health } from '../../model/finding.ts';
+import type { NodeRecord, NodeState } from '../../model/node-record.ts';
+import type { Diagnose } from '../diagnosis/diagnose.ts';
+import { rules } from '../diagnosis/rules.ts';
 
 /** The nodes that have the same values. */
 export interface Cell {

@@ -1,9 +1,9 @@
 // Adds to a summary of nodes the counts that only the metrics and ListNodeProblems need.
 
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Diagnose, NodeDiagnosis } from '../diagnosis/diagnose.js';
-import { driftOf, problemReasons } from '../diagnosis/problems.js';
-import { type Cell, mergeSummaries, type Summary, summarise } from './summary.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Diagnose, NodeDiagnosis } from '../diagnosis/diagnose.ts';
+import { driftOf, problemReasons } from '../diagnosis/problems.ts';
+import { type Cell, mergeSummaries, type Summary, summarise } from './summary.ts';
 
 export interface Tally {
   readonly summary: Summary;

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { credentialStates } from './credentials.js';
+import { credentialStates } from './credentials.ts';
 
 const certificate = { current: { expiresAt: 5_000 }, expiryMessage: undefined };
 const signer = { expiresAt: 7, lastSeen: undefined };

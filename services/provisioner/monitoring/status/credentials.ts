@@ -1,6 +1,6 @@
 // Reports the expiry and usability of the provisioner's keys and certificates.
 
-import type { SigningState } from '../../content/tokens/signing.js';
+import type { SigningState } from '../../content/tokens/signing.ts';
 
 export interface CredentialState {
   /** The name of the setting. */

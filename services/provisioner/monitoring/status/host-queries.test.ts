@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.js';
-import { defaultContext } from '../../../../test/support/harnesses/waits-harness.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { sampleEvents } from '../../../../test/support/provisioning-events.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { historyOf } from '../../state/records/history.js';
-import { HostQueries } from './host-queries.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { SchedulerHarness } from '../../../../test/support/harnesses/scheduler-harness.ts';
+import { defaultContext } from '../../../../test/support/harnesses/waits-harness.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { sampleEvents } from '../../../../test/support/provisioning-events.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { historyOf } from '../../state/records/history.ts';
+import { HostQueries } from './host-queries.ts';
 
 const runs = Array.from({ length: 10 }, () => sampleEvents('a', newRunId()));
 const all = runs.flatMap(({ RUN_STARTED, RUN_FINISHED }) => [RUN_STARTED, RUN_FINISHED]);

@@ -1,22 +1,22 @@
 // Answers ListHosts and GetHost. The node's record gives its state and past, the scheduler's host its place in the
 // schedule, and the event log the runs that the record no longer has.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { BootId, Identity, RunId } from '../../../../shared/model/identity.js';
-import type { HostState } from '../../cycle/queue/admission.js';
-import type { HostQuery, HostReader, HostView } from '../../cycle/queue/host-reader.js';
-import type { StepName } from '../../model/event.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { BootId, Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { HostState } from '../../cycle/queue/admission.ts';
+import type { HostQuery, HostReader, HostView } from '../../cycle/queue/host-reader.ts';
+import type { StepName } from '../../model/event.ts';
 import {
   lastFinishedRun,
   type NodeRecord,
   type RecordedRun,
   type RecordOf,
-} from '../../model/node-record.js';
-import type { History } from '../../state/records/history.js';
-import { newRecord } from '../../state/records/record-change.js';
-import type { ProvisionerInfo } from './status.js';
-import type { HostSituation, ShownRun, Wait, WaitContext } from './waits/wait.js';
-import { waitsOf } from './waits/waits.js';
+} from '../../model/node-record.ts';
+import type { History } from '../../state/records/history.ts';
+import { newRecord } from '../../state/records/record-change.ts';
+import type { ProvisionerInfo } from './status.ts';
+import type { HostSituation, ShownRun, Wait, WaitContext } from './waits/wait.ts';
+import { waitsOf } from './waits/waits.ts';
 
 const maxRunsPerHost = 8;
 

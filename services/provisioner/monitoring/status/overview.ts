@@ -1,24 +1,24 @@
 // The read-only view behind GetStatus, ListHosts and GetHost. It accumulates counters from events, and
 // reads everything else from the components on each request.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import type { SiteHelper } from '../../content/helper/site-helper.js';
-import type { ProfileSource } from '../../content/profiles/profile-source.js';
-import type { Confirmations } from '../../cycle/confirmations.js';
-import type { Breaker } from '../../cycle/queue/breaker.js';
-import type { OperatorPause } from '../../cycle/queue/pause.js';
-import type { Scheduler } from '../../cycle/queue/scheduler.js';
-import type { StalenessPolicy } from '../../cycle/queue/staleness.js';
-import type { Sightings } from '../../cycle/sightings/sightings.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { CredentialState } from './credentials.js';
-import { HostQueries } from './host-queries.js';
-import { RunCounters } from './run-counters.js';
-import type { EventLogStatus, ProvisionerInfo, ProvisionerLimits, ProvisionerStatus } from './status.js';
-import type { WaitContext } from './waits/wait.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { Readiness } from '../../../../shared/telemetry/monitor.ts';
+import type { SiteHelper } from '../../content/helper/site-helper.ts';
+import type { ProfileSource } from '../../content/profiles/profile-source.ts';
+import type { Confirmations } from '../../cycle/confirmations.ts';
+import type { Breaker } from '../../cycle/queue/breaker.ts';
+import type { OperatorPause } from '../../cycle/queue/pause.ts';
+import type { Scheduler } from '../../cycle/queue/scheduler.ts';
+import type { StalenessPolicy } from '../../cycle/queue/staleness.ts';
+import type { Sightings } from '../../cycle/sightings/sightings.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { CredentialState } from './credentials.ts';
+import { HostQueries } from './host-queries.ts';
+import { RunCounters } from './run-counters.ts';
+import type { EventLogStatus, ProvisionerInfo, ProvisionerLimits, ProvisionerStatus } from './status.ts';
+import type { WaitContext } from './waits/wait.ts';
 
 export interface OverviewOptions {
   readonly about: ProvisionerInfo;

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { Rates } from './rates.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { Rates } from './rates.ts';
 
 it('averages over the last minute and drops older counts', async () => {
   const clock = new FakeClock();

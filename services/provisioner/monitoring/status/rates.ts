@@ -1,6 +1,6 @@
 // Computes event rates over a sliding one-minute window, in constant time and memory.
 
-import type { Clock } from '../../../../shared/async/clock.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
 
 export const rateNames = ['sightings', 'runs', 'provisioned', 'failed', 'confirmed'] as const;
 

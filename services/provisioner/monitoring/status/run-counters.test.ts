@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import { RunCounters } from './run-counters.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import { RunCounters } from './run-counters.ts';
 
 it('counts runs by outcome and reason, and computes their rates', () => {
   const counters = new RunCounters(new FakeClock());

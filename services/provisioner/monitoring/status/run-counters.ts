@@ -1,9 +1,9 @@
 // Counts outcomes, confirmations and dropped sightings from events, for GetStatus.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { OutcomeKind } from '../../model/outcome.js';
-import { type RateName, Rates } from './rates.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { OutcomeKind } from '../../model/outcome.ts';
+import { type RateName, Rates } from './rates.ts';
 
 export interface OutcomeCount {
   readonly outcome: OutcomeKind;

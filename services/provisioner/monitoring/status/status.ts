@@ -1,16 +1,16 @@
 // Types for the provisioner's status, as returned by GetStatus.
 
-import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import type { ProfilesStatus } from '../../content/profiles/profile-source.js';
-import type { BreakerStatus } from '../../cycle/queue/breaker.js';
-import type { SchedulerStatus } from '../../cycle/queue/scheduler.js';
-import type { WatchStatus } from '../../cycle/sightings/watch.js';
-import type { SiteProblem } from '../../model/problem.js';
-import type { EventLogStatus as LogStatus } from '../../state/events/log/status.js';
-import type { PauseRecord } from '../../state/store/pause-store.js';
-import type { CredentialState } from './credentials.js';
-import type { RateName } from './rates.js';
-import type { OutcomeCount } from './run-counters.js';
+import type { Readiness } from '../../../../shared/telemetry/monitor.ts';
+import type { ProfilesStatus } from '../../content/profiles/profile-source.ts';
+import type { BreakerStatus } from '../../cycle/queue/breaker.ts';
+import type { SchedulerStatus } from '../../cycle/queue/scheduler.ts';
+import type { WatchStatus } from '../../cycle/sightings/watch.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import type { EventLogStatus as LogStatus } from '../../state/events/log/status.ts';
+import type { PauseRecord } from '../../state/store/pause-store.ts';
+import type { CredentialState } from './credentials.ts';
+import type { RateName } from './rates.ts';
+import type { OutcomeCount } from './run-counters.ts';
 
 export interface EventLogStatus extends LogStatus {
   /** The number of open watches. */

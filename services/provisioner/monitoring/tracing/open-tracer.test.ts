@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { loggerTo } from '../../../../shared/telemetry/logger.js';
-import { tracingEndpoint } from './open-tracer.js';
+import { loggerTo } from '../../../../shared/telemetry/logger.ts';
+import { tracingEndpoint } from './open-tracer.ts';
 
 const endpoint = 'http://collector:4318';
 

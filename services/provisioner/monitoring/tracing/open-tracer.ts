@@ -1,9 +1,9 @@
 // Enables tracing if the standard OpenTelemetry variables ask for it. The SDK is loaded only then.
 
-import { proxyVariableFor } from '../../../../shared/net/proxy-variables.js';
-import type { Tracer } from '../../model/trace.js';
-import type { TracerOptions } from './otlp-tracer.js';
-import { variableWarnings } from './variables.js';
+import { proxyVariableFor } from '../../../../shared/net/proxy-variables.ts';
+import type { Tracer } from '../../model/trace.ts';
+import type { TracerOptions } from './otlp-tracer.ts';
+import { variableWarnings } from './variables.ts';
 
 /** Returns undefined if tracing is off. */
 export async function openTracer(
@@ -12,7 +12,7 @@ export async function openTracer(
 ): Promise<Tracer | undefined> {
   const endpoint = tracingEndpoint(env, options.log);
   if (endpoint === undefined) return undefined;
-  const { createOtlpTracer } = await import('./otlp-tracer.js');
+  const { createOtlpTracer } = await import('./otlp-tracer.ts');
   options.log.info({ event: 'tracing_enabled', collector: new URL(endpoint).origin }, 'exporting traces');
   return createOtlpTracer(env, options);
 }

@@ -17,11 +17,11 @@ import {
   resourceFromAttributes,
 } from '@opentelemetry/resources';
 import { BatchSpanProcessor, type SpanExporter, TracerProvider } from '@opentelemetry/sdk-trace';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { productVersion } from '../../../../shared/telemetry/version.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Span, SpanAttributes, Tracer } from '../../model/trace.js';
-import { attributeCountLimitFrom, batchSettingsFrom, samplerFrom } from './sdk-settings.js';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import { productVersion } from '../../../../shared/telemetry/version.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Span, SpanAttributes, Tracer } from '../../model/trace.ts';
+import { attributeCountLimitFrom, batchSettingsFrom, samplerFrom } from './sdk-settings.ts';
 
 export interface TracerOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly site: string;

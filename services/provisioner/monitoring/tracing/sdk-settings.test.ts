@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { attributeCountLimitFrom, batchSettingsFrom, samplerFrom } from './sdk-settings.js';
+import { attributeCountLimitFrom, batchSettingsFrom, samplerFrom } from './sdk-settings.ts';
 
 test.each<[string | undefined, string | undefined, number]>([
   [undefined, undefined, 1],

@@ -1,10 +1,10 @@
 // Converts log items to CloudEvents 1.0, and those to request bodies. Only a sample depends on when it is built.
 
 import { createHash, randomUUID } from 'node:crypto';
-import { decodeToJson } from '../../../../shared/grpc/json.js';
-import type { LogEvent, LogGap } from '../../model/log-reader.js';
-import type { SiteProblem } from '../../model/problem.js';
-import type { LogReplaced } from '../../state/events/watch/start.js';
+import { decodeToJson } from '../../../../shared/grpc/json.ts';
+import type { LogEvent, LogGap } from '../../model/log-reader.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import type { LogReplaced } from '../../state/events/watch/start.ts';
 
 export interface CloudEvent {
   readonly specversion: '1.0';

@@ -2,19 +2,19 @@
 // of each request before the request is sent, so a successor repeats at most that request, with the same contents.
 
 import { isDeepStrictEqual } from 'node:util';
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { sleep } from '../../../../shared/async/clock.js';
-import type { Runtime } from '../../model/runtime.js';
-import { nothingPending, type WebhookCursor, type WebhookSettings } from '../../model/webhook.js';
-import { lingerMs } from '../../state/events/watch/commit-notifier.js';
-import type { Position } from '../../state/events/watch/start.js';
-import { StoreError } from '../../state/store/log-store.js';
-import type { ClaimedCursor, WebhookStore } from '../../state/store/webhook-store.js';
-import type { CloudEvent } from './cloud-events.js';
-import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.js';
-import { nextSummary } from './next-summary.js';
-import type { Sender, SendResult } from './sender.js';
-import type { SlackRepeats } from './slack-repeats.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import { sleep } from '../../../../shared/async/clock.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { nothingPending, type WebhookCursor, type WebhookSettings } from '../../model/webhook.ts';
+import { lingerMs } from '../../state/events/watch/commit-notifier.ts';
+import type { Position } from '../../state/events/watch/start.ts';
+import { StoreError } from '../../state/store/log-store.ts';
+import type { ClaimedCursor, WebhookStore } from '../../state/store/webhook-store.ts';
+import type { CloudEvent } from './cloud-events.ts';
+import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.ts';
+import { nextSummary } from './next-summary.ts';
+import type { Sender, SendResult } from './sender.ts';
+import type { SlackRepeats } from './slack-repeats.ts';
 
 export interface DeliveryObserver {
   attempted(result: SendResult): void;

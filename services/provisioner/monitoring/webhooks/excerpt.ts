@@ -1,8 +1,8 @@
 // Makes a receiver's response text safe for logs and terminals.
 
 import { unescape as decodePercent } from 'node:querystring';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { clip } from '../../../../shared/text.js';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { clip } from '../../../../shared/text.ts';
 
 /** The part of a webhook's response that an error quotes. @limit webhooks The rest is omitted. */
 const maxExcerptBytes = 200;

@@ -1,9 +1,9 @@
 // Validates the values of a webhook's own headers, and reads those that are in files.
 
-import { errorCode } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../../shared/files/text-file.js';
-import type { WebhookSettings } from '../../model/webhook.js';
-import { SecretFileError } from './signing.js';
+import { errorCode } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../../shared/files/text-file.ts';
+import type { WebhookSettings } from '../../model/webhook.ts';
+import { SecretFileError } from './signing.ts';
 
 /**
  * The characters of a value in a webhook's `headers`, which must be printable ASCII.

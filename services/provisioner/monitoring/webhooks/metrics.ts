@@ -1,8 +1,8 @@
 // Defines the webhooks' Prometheus metrics. In a cluster, only the delivering member reports a lag.
 
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { DeliveryObserver } from './delivery.js';
-import type { Webhook } from './webhook.js';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { DeliveryObserver } from './delivery.ts';
+import type { Webhook } from './webhook.ts';
 
 /** Registers the metrics, and returns a function that creates the observer of a webhook. */
 export function registerWebhookMetrics(

@@ -1,13 +1,13 @@
 // Reads the contents of a webhook's next request from the event log.
 
-import type { TimeSlicer } from '../../../../shared/async/time-slicer.js';
-import type { EventLogReader } from '../../model/log-reader.js';
-import type { WebhookCursor } from '../../model/webhook.js';
-import { type EventFilter, matches } from '../../state/events/watch/filter.js';
-import { maxScanned } from '../../state/events/watch/listing.js';
-import { maxBatchBytes, maxBatchEvents, readItems } from '../../state/events/watch/log-slice.js';
-import { logReplaced, type Position } from '../../state/events/watch/start.js';
-import { type CloudEvent, fromGap, fromLogEvent } from './cloud-events.js';
+import type { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
+import type { EventLogReader } from '../../model/log-reader.ts';
+import type { WebhookCursor } from '../../model/webhook.ts';
+import { type EventFilter, matches } from '../../state/events/watch/filter.ts';
+import { maxScanned } from '../../state/events/watch/listing.ts';
+import { maxBatchBytes, maxBatchEvents, readItems } from '../../state/events/watch/log-slice.ts';
+import { logReplaced, type Position } from '../../state/events/watch/start.ts';
+import { type CloudEvent, fromGap, fromLogEvent } from './cloud-events.ts';
 
 /** One gap, consecutive matching events, or one summary. */
 export interface Message {

@@ -1,10 +1,10 @@
 // Reads a Slack webhook's whole backlog from the event log into one summary.
 
-import type { WebhookCursor } from '../../model/webhook.js';
-import { summaryEvent } from './cloud-events.js';
-import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.js';
-import { Summary } from './slack-summary.js';
-import { repeatKeyOf } from './slack-topics.js';
+import type { WebhookCursor } from '../../model/webhook.ts';
+import { summaryEvent } from './cloud-events.ts';
+import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.ts';
+import { Summary } from './slack-summary.ts';
+import { repeatKeyOf } from './slack-topics.ts';
 
 /** The number of decoded events that are in memory at a time. */
 const pageSize = 256;

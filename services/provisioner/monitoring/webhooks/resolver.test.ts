@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { settle } from '../../../../test/support/fakes/fake-clock.js';
-import { ReceiverResolver } from './resolver.js';
+import { settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { ReceiverResolver } from './resolver.ts';
 
 it('runs one lookup at a time, and answers a known name while another lookup hangs', async () => {
   const asked: string[] = [];

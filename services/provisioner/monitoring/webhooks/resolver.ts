@@ -3,7 +3,7 @@
 
 import type { LookupAddress } from 'node:dns';
 import { isIP, type LookupFunction } from 'node:net';
-import type { systemLookup } from '../../../../shared/net/lookup.js';
+import type { systemLookup } from '../../../../shared/net/lookup.ts';
 
 /** All webhooks share one instance, which runs one lookup at a time and keeps each name's last answer. */
 export class ReceiverResolver {

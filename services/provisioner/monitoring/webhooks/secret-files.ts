@@ -1,11 +1,11 @@
 // Lists and checks the files that hold a webhook's signing secrets and header values.
 
-import { ConfigError, type Problem } from '../../../../shared/config-error.js';
-import { warnIfWorldReadable } from '../../../../shared/files/world-readable.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { WebhookSettings } from '../../model/webhook.js';
-import { readHeaders } from './headers.js';
-import { readKeys, SecretFileError } from './signing.js';
+import { ConfigError, type Problem } from '../../../../shared/config-error.ts';
+import { warnIfWorldReadable } from '../../../../shared/files/world-readable.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { WebhookSettings } from '../../model/webhook.ts';
+import { readHeaders } from './headers.ts';
+import { readKeys, SecretFileError } from './signing.ts';
 
 interface SecretFile {
   /** The setting within the webhook that names the file. */

@@ -3,16 +3,16 @@
 import http, { type IncomingMessage } from 'node:http';
 import https from 'node:https';
 import type { LookupFunction } from 'node:net';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { errorCode } from '../../../../shared/errors.js';
-import { sendRequest } from '../../../../shared/http/request.js';
-import type { WebhookSettings } from '../../model/webhook.js';
-import { type CloudEvent, type Payload, toPayload } from './cloud-events.js';
-import { excerptOf } from './excerpt.js';
-import { readHeaders } from './headers.js';
-import { readKeys, SecretFileError, signatureHeaders } from './signing.js';
-import { literal } from './slack-literal.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { errorCode } from '../../../../shared/errors.ts';
+import { sendRequest } from '../../../../shared/http/request.ts';
+import type { WebhookSettings } from '../../model/webhook.ts';
+import { type CloudEvent, type Payload, toPayload } from './cloud-events.ts';
+import { excerptOf } from './excerpt.ts';
+import { readHeaders } from './headers.ts';
+import { readKeys, SecretFileError, signatureHeaders } from './signing.ts';
+import { literal } from './slack-literal.ts';
 
 export type SendResult =
   | { readonly delivered: true; readonly status: number }

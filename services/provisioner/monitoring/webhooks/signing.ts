@@ -1,8 +1,8 @@
 // Reads webhook secrets, and signs requests according to Standard Webhooks.
 
 import { createHmac } from 'node:crypto';
-import { errorCode } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../../shared/files/text-file.js';
+import { errorCode } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFileAsync, TextFileError } from '../../../../shared/files/text-file.ts';
 
 /** The message never quotes the file's content. */
 export class SecretFileError extends Error {

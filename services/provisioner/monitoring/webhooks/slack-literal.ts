@@ -1,6 +1,6 @@
 // Formats untrusted text so that neither Slack nor Mattermost finds a mention, a link or markup in it.
 
-import { printable } from '../../../../shared/telemetry/printable.js';
+import { printable } from '../../../../shared/telemetry/printable.ts';
 
 /**
  * Both products interpret `<!channel>` and `<url|label>` even in a code span. Slack's escapes cannot be used,

@@ -1,10 +1,10 @@
 // Tracks the failures and problems that a Slack webhook has posted, so that it does not repeat them.
 
 import { LRUCache } from 'lru-cache';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { problemKey, type SiteProblem } from '../../model/problem.js';
-import type { CloudEvent } from './cloud-events.js';
-import { detailsOf, repeatKeyOf } from './slack-topics.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { problemKey, type SiteProblem } from '../../model/problem.ts';
+import type { CloudEvent } from './cloud-events.ts';
+import { detailsOf, repeatKeyOf } from './slack-topics.ts';
 
 const reminderMs = 6 * 3_600_000;
 const maxFailures = 100_000;

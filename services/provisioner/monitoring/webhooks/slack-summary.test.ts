@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
-import type { CloudEvent } from './cloud-events.js';
-import { literal } from './slack-literal.js';
-import { Summary } from './slack-summary.js';
-import { defaultTypes, isNoteworthy } from './slack-topics.js';
+import type { CloudEvent } from './cloud-events.ts';
+import { literal } from './slack-literal.ts';
+import { Summary } from './slack-summary.ts';
+import { defaultTypes, isNoteworthy } from './slack-topics.ts';
 
 function summarise(events: readonly CloudEvent[], site = 'lab'): string {
   const summary = new Summary(site);

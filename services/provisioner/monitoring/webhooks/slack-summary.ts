@@ -1,9 +1,9 @@
 // Condenses any number of events into the text of one chat message.
 
-import { counted } from '../../../../shared/text.js';
-import type { CloudEvent } from './cloud-events.js';
-import { literal } from './slack-literal.js';
-import { topicOf } from './slack-topics.js';
+import { counted } from '../../../../shared/text.ts';
+import type { CloudEvent } from './cloud-events.ts';
+import { literal } from './slack-literal.ts';
+import { topicOf } from './slack-topics.ts';
 
 // Slack and Mattermost may split a longer message, which could cut a code span in two.
 /** The characters of a Slack message. @limit webhooks Details are left out, but every event is counted. */

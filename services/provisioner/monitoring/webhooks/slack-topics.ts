@@ -1,11 +1,11 @@
 // Describes an event for a chat room, and selects the events that a Slack webhook sends if it has no filter.
 
-import { isWithdrawn } from '../../../../shared/model/causes.js';
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { eventTypesFor } from '../../../../shared/model/event-types.js';
-import { shortRevision } from '../../../../shared/model/profiles-revision.js';
-import type { SiteProblem } from '../../model/problem.js';
-import type { CloudEvent } from './cloud-events.js';
+import { isWithdrawn } from '../../../../shared/model/causes.ts';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { eventTypesFor } from '../../../../shared/model/event-types.ts';
+import { shortRevision } from '../../../../shared/model/profiles-revision.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import type { CloudEvent } from './cloud-events.ts';
 
 export interface Topic {
   /** Trusted text. All other fields are untrusted, and empty if the event lacks them. */

@@ -1,18 +1,18 @@
 // One configured webhook: starts and stops its delivery, restarts it after storage errors, and reports its status.
 
-import { backoffMs } from '../../../../shared/async/backoff.js';
-import { sleep } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { watchWorldReadable } from '../../../../shared/files/world-readable.js';
-import { printable } from '../../../../shared/telemetry/printable.js';
-import type { SiteProblem } from '../../model/problem.js';
-import { newCursor, type WebhookCursor } from '../../model/webhook.js';
-import { matches } from '../../state/events/watch/filter.js';
-import { problemEvent, sampleEvent, summaryEvent } from './cloud-events.js';
-import { Delivery, type DeliveryOptions, type SkipResult } from './delivery.js';
-import { secretFilesOf } from './secret-files.js';
-import type { SendResult } from './sender.js';
-import { Summary } from './slack-summary.js';
+import { backoffMs } from '../../../../shared/async/backoff.ts';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { watchWorldReadable } from '../../../../shared/files/world-readable.ts';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import type { SiteProblem } from '../../model/problem.ts';
+import { newCursor, type WebhookCursor } from '../../model/webhook.ts';
+import { matches } from '../../state/events/watch/filter.ts';
+import { problemEvent, sampleEvent, summaryEvent } from './cloud-events.ts';
+import { Delivery, type DeliveryOptions, type SkipResult } from './delivery.ts';
+import { secretFilesOf } from './secret-files.ts';
+import type { SendResult } from './sender.ts';
+import { Summary } from './slack-summary.ts';
 
 export interface WebhookStatus {
   readonly name: string;

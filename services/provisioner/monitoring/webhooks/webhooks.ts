@@ -1,22 +1,22 @@
 // Runs the configured webhooks that this provisioner owns, and lists the status of all.
 
-import { TimeSlicer } from '../../../../shared/async/time-slicer.js';
-import { systemLookup } from '../../../../shared/net/lookup.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { EventLogReader } from '../../model/log-reader.js';
-import type { Runtime } from '../../model/runtime.js';
-import { newCursor, type WebhookSettings } from '../../model/webhook.js';
-import { everyEvent } from '../../state/events/watch/filter.js';
-import { StoreError } from '../../state/store/log-store.js';
-import type { WebhookStore } from '../../state/store/webhook-store.js';
-import { registerWebhookMetrics } from './metrics.js';
-import type { MessageSource } from './next-message.js';
-import { ReceiverResolver } from './resolver.js';
-import { HttpSender } from './sender.js';
-import { SlackRepeats } from './slack-repeats.js';
-import { defaultTypes, isNoteworthy } from './slack-topics.js';
-import { Webhook, type WebhookStatus } from './webhook.js';
+import { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
+import { systemLookup } from '../../../../shared/net/lookup.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { EventLogReader } from '../../model/log-reader.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { newCursor, type WebhookSettings } from '../../model/webhook.ts';
+import { everyEvent } from '../../state/events/watch/filter.ts';
+import { StoreError } from '../../state/store/log-store.ts';
+import type { WebhookStore } from '../../state/store/webhook-store.ts';
+import { registerWebhookMetrics } from './metrics.ts';
+import type { MessageSource } from './next-message.ts';
+import { ReceiverResolver } from './resolver.ts';
+import { HttpSender } from './sender.ts';
+import { SlackRepeats } from './slack-repeats.ts';
+import { defaultTypes, isNoteworthy } from './slack-topics.ts';
+import { Webhook, type WebhookStatus } from './webhook.ts';
 
 export interface WebhooksOptions extends Pick<Runtime, 'clock' | 'log' | 'random'> {
   readonly settings: readonly WebhookSettings[];

@@ -3,9 +3,9 @@
 import type { X509Certificate } from 'node:crypto';
 import { readdir, stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.js';
-import { parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { isCertificateFile, issuedDirectory } from '../../../../shared/tls/issued-directory.js';
+import { maxFileBytes, readTextFileAsync } from '../../../../shared/files/text-file.ts';
+import { parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { isCertificateFile, issuedDirectory } from '../../../../shared/tls/issued-directory.ts';
 
 /** The other files in that directory are never opened, because the CA's key can be among them. */
 const ownFiles = ['operator.pem', 'viewer.pem'];

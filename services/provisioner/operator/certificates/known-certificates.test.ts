@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { OperatorCertificate } from '../../model/operator-certificate.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { KnownCertificates } from './known-certificates.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { OperatorCertificate } from '../../model/operator-certificate.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { KnownCertificates } from './known-certificates.ts';
 
 const dayMs = 86_400_000;
 const space = 'operator-certificates';

@@ -1,8 +1,8 @@
 // Keeps a bounded list of the operators' certificates that the site has issued or seen. Calls change only memory, and
 // a background sync merges that with the keyed store in both directions.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
 import {
   idOf,
   laterUsed,
@@ -10,9 +10,9 @@ import {
   type OperatorCertificate,
   operatorCertificateSchema,
   reliedOn,
-} from '../../model/operator-certificate.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { Space, type Versioned } from '../../state/store/space.js';
+} from '../../model/operator-certificate.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { Space, type Versioned } from '../../state/store/space.ts';
 
 export interface KnownCertificatesOptions {
   readonly store: KeyedStore;

@@ -2,21 +2,21 @@ import { X509Certificate } from 'node:crypto';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
-import { certificateAuthenticator } from '../../../../shared/grpc/server/certificate-authenticator.js';
-import { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
-import { compileRoles, defaultRolePatterns, roleUris } from '../../../../shared/tls/roles.js';
-import { keySha256 } from '../../../../shared/trust/ca-pin.js';
+import { certificateAuthenticator } from '../../../../shared/grpc/server/certificate-authenticator.ts';
+import { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
+import { compileRoles, defaultRolePatterns, roleUris } from '../../../../shared/tls/roles.ts';
+import { keySha256 } from '../../../../shared/trust/ca-pin.ts';
 import {
   makeAuthority,
   makeCertificate,
   type TestCertificateOptions,
-} from '../../../../test/support/certificates.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { IssuedFiles } from './issued-files.js';
-import { KnownCertificates } from './known-certificates.js';
-import { OperatorDirectory } from './operator-directory.js';
+} from '../../../../test/support/certificates.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { IssuedFiles } from './issued-files.ts';
+import { KnownCertificates } from './known-certificates.ts';
+import { OperatorDirectory } from './operator-directory.ts';
 
 const ca = await makeAuthority();
 const otherCa = await makeAuthority();

@@ -8,19 +8,19 @@
 
 import { X509Certificate } from 'node:crypto';
 import { LRUCache } from 'lru-cache';
-import { type Clock, waitAtMost } from '../../../../shared/async/clock.js';
-import { ignoreErrors, messageOf } from '../../../../shared/errors.js';
-import type { Authenticator } from '../../../../shared/grpc/server/access.js';
-import { type AuthContext, holderName } from '../../../../shared/grpc/server/peer-name.js';
-import { memoizeLast } from '../../../../shared/memoize-last.js';
-import { hasIssued, parseCertificates } from '../../../../shared/tls/certificate-chain.js';
-import { readCertificate } from '../../../../shared/tls/certificate-facts.js';
-import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.js';
-import { personRoleOf, type RolesOf } from '../../../../shared/tls/roles.js';
-import { keySha256 } from '../../../../shared/trust/ca-pin.js';
-import type { ListedOperator, OperatorCertificate, OperatorState } from '../../model/operator-certificate.js';
-import type { IssuedFiles } from './issued-files.js';
-import type { KnownCertificates } from './known-certificates.js';
+import { type Clock, waitAtMost } from '../../../../shared/async/clock.ts';
+import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import type { Authenticator } from '../../../../shared/grpc/server/access.ts';
+import { type AuthContext, holderName } from '../../../../shared/grpc/server/peer-name.ts';
+import { memoizeLast } from '../../../../shared/memoize-last.ts';
+import { hasIssued, parseCertificates } from '../../../../shared/tls/certificate-chain.ts';
+import { readCertificate } from '../../../../shared/tls/certificate-facts.ts';
+import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
+import { personRoleOf, type RolesOf } from '../../../../shared/tls/roles.ts';
+import { keySha256 } from '../../../../shared/trust/ca-pin.ts';
+import type { ListedOperator, OperatorCertificate, OperatorState } from '../../model/operator-certificate.ts';
+import type { IssuedFiles } from './issued-files.ts';
+import type { KnownCertificates } from './known-certificates.ts';
 
 export interface OperatorDirectoryOptions {
   readonly known: KnownCertificates;

@@ -1,7 +1,7 @@
 // Limits the memory held by pending dry runs. They execute one at a time and each input can be 4 MB, so the queue would
 // otherwise grow without bound.
 
-import { ControlError } from '../../model/control-error.js';
+import { ControlError } from '../../model/control-error.ts';
 
 // A single larger input is allowed if no other is pending.
 /** The inputs of all pending dry runs. @limit runs `RESOURCE_EXHAUSTED`, `TRIALS_LIMIT`. */

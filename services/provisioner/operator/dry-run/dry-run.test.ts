@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { HelperDryRun } from '../../content/helper/dry-run.js';
-import { encodeInput } from '../../content/helper/input.js';
-import { parseReply } from '../../content/helper/reply.js';
-import { ControlError } from '../../model/control-error.js';
-import type { HelperInput } from '../../model/helper.js';
-import { ByteBudget } from './byte-budget.js';
-import { type DryRunInput, type DryRunOptions, dryRun } from './dry-run.js';
-import { InputError } from './input.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { HelperDryRun } from '../../content/helper/dry-run.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import { ControlError } from '../../model/control-error.ts';
+import type { HelperInput } from '../../model/helper.ts';
+import { ByteBudget } from './byte-budget.ts';
+import { type DryRunInput, type DryRunOptions, dryRun } from './dry-run.ts';
+import { InputError } from './input.ts';
 
 const identity = 'n1.example.net' as Identity;
 const never = new AbortController().signal;

@@ -1,24 +1,24 @@
 // Implements TestHelper: runs the helper and predicts the run's outcome, without calling a node or changing state or
 // metrics.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { type Identity, parseIdentity } from '../../../../shared/model/identity.js';
-import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
-import { unsignedServerClaims } from '../../../../shared/trust/server-token.js';
-import type { HelperDryRun, HelperDryRunner } from '../../content/helper/dry-run.js';
-import { encodeInput } from '../../content/helper/input.js';
-import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
-import type { SigningSource } from '../../content/tokens/signing.js';
-import type { DecisionContext } from '../../cycle/run/decision.js';
-import type { RunFeatures } from '../../cycle/run/run-context.js';
-import { encryptFor } from '../../cycle/run/steps/make-credentials.js';
-import { ControlError } from '../../model/control-error.js';
-import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
-import type { ByteBudget } from './byte-budget.js';
-import { type DescribedNode, readInput } from './input.js';
-import type { LastInputs } from './last-inputs.js';
-import { type PredictedOutcome, predictOutcome } from './predict-outcome.js';
-import { replyWarnings } from './reply-warnings.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import { newX25519Pair } from '../../../../shared/trust/key-transfer.ts';
+import { unsignedServerClaims } from '../../../../shared/trust/server-token.ts';
+import type { HelperDryRun, HelperDryRunner } from '../../content/helper/dry-run.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
+import type { SigningSource } from '../../content/tokens/signing.ts';
+import type { DecisionContext } from '../../cycle/run/decision.ts';
+import type { RunFeatures } from '../../cycle/run/run-context.ts';
+import { encryptFor } from '../../cycle/run/steps/make-credentials.ts';
+import { ControlError } from '../../model/control-error.ts';
+import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.ts';
+import type { ByteBudget } from './byte-budget.ts';
+import { type DescribedNode, readInput } from './input.ts';
+import type { LastInputs } from './last-inputs.ts';
+import { type PredictedOutcome, predictOutcome } from './predict-outcome.ts';
+import { replyWarnings } from './reply-warnings.ts';
 
 export interface DryRunOptions {
   readonly helper: HelperDryRunner;

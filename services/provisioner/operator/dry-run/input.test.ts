@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { encodeInput } from '../../content/helper/input.js';
-import type { Inventory } from '../../model/inventory.js';
-import { InputError, readInput } from './input.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import { InputError, readInput } from './input.ts';
 
 const inventory: Inventory = {
   version: '1.2.3',

@@ -2,8 +2,8 @@
 // instead of failing the dry run.
 
 import * as z from 'zod';
-import { tryParseJson } from '../../../../shared/json.js';
-import { parseJson } from '../../content/helper/json.js';
+import { tryParseJson } from '../../../../shared/json.ts';
+import { parseJson } from '../../content/helper/json.ts';
 
 /** A node as described by the helper's input. */
 export interface DescribedNode {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { FakeHelper } from '../../../../test/support/fakes/fake-helper.js';
-import type { HelperInput } from '../../model/helper.js';
-import { LastInputs } from './last-inputs.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { FakeHelper } from '../../../../test/support/fakes/fake-helper.ts';
+import type { HelperInput } from '../../model/helper.ts';
+import { LastInputs } from './last-inputs.ts';
 
 function inputFor(identity: string, factsJson = '{}'): HelperInput {
   return {

@@ -2,8 +2,8 @@
 // helper can be debugged against a node that was already released.
 
 import { LRUCache } from 'lru-cache';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Helper, HelperInput } from '../../model/helper.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Helper, HelperInput } from '../../model/helper.ts';
 
 export interface LastInputsLimits {
   readonly entries: number;

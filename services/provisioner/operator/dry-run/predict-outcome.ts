@@ -1,14 +1,14 @@
 // Predicts a run's outcome from a helper reply, using the same decision function as a real run and the agent's own
 // checks. It assumes that the node responds.
 
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { count } from '../../../../shared/text.js';
-import type { ServerTokenClaims } from '../../../../shared/trust/server-token.js';
-import { type DecisionContext, decide } from '../../cycle/run/decision.js';
-import { tlsRequestsOf } from '../../model/certificate-request.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.js';
-import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { count } from '../../../../shared/text.ts';
+import type { ServerTokenClaims } from '../../../../shared/trust/server-token.ts';
+import { type DecisionContext, decide } from '../../cycle/run/decision.ts';
+import { tlsRequestsOf } from '../../model/certificate-request.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { FailureReason, OutcomeKind, RefusalReason, UpgradeFailureReason } from '../../model/outcome.ts';
+import { type AgentContext, refusedByAgents } from './refused-by-agents.ts';
 
 export interface PredictedOutcome {
   readonly outcome: OutcomeKind;

@@ -1,8 +1,8 @@
 import { createPublicKey } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { makeCertificate } from '../../../../test/support/certificates.js';
-import { parseReply } from '../../content/helper/reply.js';
-import { type AgentContext, refusedByAgents } from './refused-by-agents.js';
+import { makeCertificate } from '../../../../test/support/certificates.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import { type AgentContext, refusedByAgents } from './refused-by-agents.ts';
 
 function refusalOf(reply: object, node: Partial<AgentContext> = {}) {
   const parsed = parseReply(JSON.stringify({ configuration: { a: 'b' }, ...reply }), { filesEnabled: true });

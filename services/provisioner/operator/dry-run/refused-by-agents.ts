@@ -2,14 +2,14 @@
 // run would send. An agent may refuse more, depending on its directories.
 
 import { createPublicKey } from 'node:crypto';
-import { checkConfiguration } from '../../../../shared/agent/core/arguments.js';
-import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.js';
-import { clip } from '../../../../shared/text.js';
-import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.js';
-import { isSameKey } from '../../../../shared/trust/same-key.js';
-import { configurationFrom, type EncryptedKey } from '../../cycle/run/configuration.js';
-import { plannedFiles } from '../../model/certificate-files.js';
-import type { HelperReply } from '../../model/helper.js';
+import { checkConfiguration } from '../../../../shared/agent/core/arguments.ts';
+import { enablesProvisioning, provisionKey } from '../../../../shared/agent/state/settings.ts';
+import { clip } from '../../../../shared/text.ts';
+import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.ts';
+import { isSameKey } from '../../../../shared/trust/same-key.ts';
+import { configurationFrom, type EncryptedKey } from '../../cycle/run/configuration.ts';
+import { plannedFiles } from '../../model/certificate-files.ts';
+import type { HelperReply } from '../../model/helper.ts';
 
 export interface AgentContext {
   /** True if the node is in provisioning mode unless its configuration disables it. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { parseReply } from '../../content/helper/reply.js';
-import { replyWarnings } from './reply-warnings.js';
+import { parseReply } from '../../content/helper/reply.ts';
+import { replyWarnings } from './reply-warnings.ts';
 
 const features = { jwt: true, ed25519: true, pki: true, upgrades: true };
 

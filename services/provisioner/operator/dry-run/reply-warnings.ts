@@ -1,13 +1,13 @@
 // Finds likely mistakes in a valid helper reply: unknown, miscased or duplicate keys, and keys that have no effect.
 
-import { managedSettingsSchema } from '../../../../shared/agent/state/managed-settings.js';
-import { monthWarning } from '../../../../shared/config/durations.js';
-import { suggestion } from '../../../../shared/config/nearest.js';
-import { pathOf } from '../../content/helper/fields.js';
-import { type JsonMember, parseJson } from '../../content/helper/json.js';
-import { certificateKeys } from '../../content/helper/reply-certificates.js';
-import type { RunFeatures } from '../../cycle/run/run-context.js';
-import type { HelperReply } from '../../model/helper.js';
+import { managedSettingsSchema } from '../../../../shared/agent/state/managed-settings.ts';
+import { monthWarning } from '../../../../shared/config/durations.ts';
+import { suggestion } from '../../../../shared/config/nearest.ts';
+import { pathOf } from '../../content/helper/fields.ts';
+import { type JsonMember, parseJson } from '../../content/helper/json.ts';
+import { certificateKeys } from '../../content/helper/reply-certificates.ts';
+import type { RunFeatures } from '../../cycle/run/run-context.ts';
+import type { HelperReply } from '../../model/helper.ts';
 
 const maxWarnings = 50;
 

@@ -1,15 +1,15 @@
 // Builds the stored lists of credentials: operators, revoked operators, revoked tokens and issued tokens.
 
-import { compileRoles } from '../../../../shared/tls/roles.js';
-import { type SignerSources, signLimitedToken } from '../../content/tokens/limited-token-signer.js';
-import { IssuedTokens } from '../../identity/tokens/issued-tokens.js';
-import type { RevocationKind } from '../../model/revocation.js';
-import { IssuedFiles } from '../../operator/certificates/issued-files.js';
-import { KnownCertificates } from '../../operator/certificates/known-certificates.js';
-import { OperatorDirectory } from '../../operator/certificates/operator-directory.js';
-import { Revocations } from '../../operator/revocations.js';
-import type { Base } from './base.js';
-import type { Network } from './transport.js';
+import { compileRoles } from '../../../../shared/tls/roles.ts';
+import { type SignerSources, signLimitedToken } from '../../content/tokens/limited-token-signer.ts';
+import { IssuedTokens } from '../../identity/tokens/issued-tokens.ts';
+import type { RevocationKind } from '../../model/revocation.ts';
+import { IssuedFiles } from '../../operator/certificates/issued-files.ts';
+import { KnownCertificates } from '../../operator/certificates/known-certificates.ts';
+import { OperatorDirectory } from '../../operator/certificates/operator-directory.ts';
+import { Revocations } from '../../operator/revocations.ts';
+import type { Base } from './base.ts';
+import type { Network } from './transport.ts';
 
 export function createCredentialLists(
   base: Base,

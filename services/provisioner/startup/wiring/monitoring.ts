@@ -1,20 +1,20 @@
 // Builds the status view and the readiness check, and registers the gauges.
 
-import type { Readiness } from '../../../../shared/telemetry/monitor.js';
-import { productVersion } from '../../../../shared/telemetry/version.js';
-import type { OperatorPause } from '../../cycle/queue/pause.js';
-import type { Scheduler } from '../../cycle/queue/scheduler.js';
-import { registerDatabaseMetrics } from '../../monitoring/metrics/database.js';
-import { registerGauges } from '../../monitoring/metrics/metrics.js';
-import type { NodeMetrics } from '../../monitoring/metrics/nodes.js';
-import { registerProblemMetric } from '../../monitoring/metrics/problems.js';
-import { findProblems, readinessOf } from '../../monitoring/problems/problems.js';
-import { credentialStates } from '../../monitoring/status/credentials.js';
-import { Overview } from '../../monitoring/status/overview.js';
-import { secondsToExpiry } from '../trust.js';
-import type { Base } from './base.js';
-import type { Runs } from './run.js';
-import type { Network } from './transport.js';
+import type { Readiness } from '../../../../shared/telemetry/monitor.ts';
+import { productVersion } from '../../../../shared/telemetry/version.ts';
+import type { OperatorPause } from '../../cycle/queue/pause.ts';
+import type { Scheduler } from '../../cycle/queue/scheduler.ts';
+import { registerDatabaseMetrics } from '../../monitoring/metrics/database.ts';
+import { registerGauges } from '../../monitoring/metrics/metrics.ts';
+import type { NodeMetrics } from '../../monitoring/metrics/nodes.ts';
+import { registerProblemMetric } from '../../monitoring/metrics/problems.ts';
+import { findProblems, readinessOf } from '../../monitoring/problems/problems.ts';
+import { credentialStates } from '../../monitoring/status/credentials.ts';
+import { Overview } from '../../monitoring/status/overview.ts';
+import { secondsToExpiry } from '../trust.ts';
+import type { Base } from './base.ts';
+import type { Runs } from './run.ts';
+import type { Network } from './transport.ts';
 
 export function createStatus(
   base: Base,

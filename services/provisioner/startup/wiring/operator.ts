@@ -1,18 +1,18 @@
 // Builds the operator's commands for nodes and names.
 
-import { systemLookup } from '../../../../shared/net/lookup.js';
-import type { Scheduler } from '../../cycle/queue/scheduler.js';
-import { Adoption } from '../../identity/bindings/adoption.js';
-import { BindingCommands } from '../../identity/bindings/commands.js';
-import { EphemeralNames } from '../../identity/bindings/ephemeral-names.js';
-import { Readmission } from '../../identity/bindings/readmission.js';
-import { upgradedFrom } from '../../model/node-past.js';
-import type { Overview } from '../../monitoring/status/overview.js';
-import { ByteBudget } from '../../operator/dry-run/byte-budget.js';
-import { OperatorControl } from '../../operator/operator-control.js';
-import type { Base } from './base.js';
-import type { Runs } from './run.js';
-import type { Network } from './transport.js';
+import { systemLookup } from '../../../../shared/net/lookup.ts';
+import type { Scheduler } from '../../cycle/queue/scheduler.ts';
+import { Adoption } from '../../identity/bindings/adoption.ts';
+import { BindingCommands } from '../../identity/bindings/commands.ts';
+import { EphemeralNames } from '../../identity/bindings/ephemeral-names.ts';
+import { Readmission } from '../../identity/bindings/readmission.ts';
+import { upgradedFrom } from '../../model/node-past.ts';
+import type { Overview } from '../../monitoring/status/overview.ts';
+import { ByteBudget } from '../../operator/dry-run/byte-budget.ts';
+import { OperatorControl } from '../../operator/operator-control.ts';
+import type { Base } from './base.ts';
+import type { Runs } from './run.ts';
+import type { Network } from './transport.ts';
 
 export function createControl(
   base: Base,

@@ -1,16 +1,16 @@
 // Builds the planners of the revision in use and of candidates.
 
-import { productVersion } from '../../../../shared/telemetry/version.js';
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
-import type { NodeSelector } from '../../monitoring/selection/selector.js';
-import { type BasisOptions, BasisSource } from '../../updates/plan/basis.js';
-import { type PlannedCandidate, Planner, type PlannerOptions } from '../../updates/plan/planner.js';
-import { CandidatePacer } from '../../updates/revisions/candidate-pacer.js';
-import { assessedSettings } from '../assessed-settings.js';
-import type { Base } from './base.js';
-import type { Runs } from './run.js';
-import type { Network } from './transport.js';
+import { productVersion } from '../../../../shared/telemetry/version.ts';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.ts';
+import type { NodeSelector } from '../../monitoring/selection/selector.ts';
+import { type BasisOptions, BasisSource } from '../../updates/plan/basis.ts';
+import { type PlannedCandidate, Planner, type PlannerOptions } from '../../updates/plan/planner.ts';
+import { CandidatePacer } from '../../updates/revisions/candidate-pacer.ts';
+import { assessedSettings } from '../assessed-settings.ts';
+import type { Base } from './base.ts';
+import type { Runs } from './run.ts';
+import type { Network } from './transport.ts';
 
 export interface Planners {
   readonly planner: Planner;

@@ -1,25 +1,25 @@
 // Builds the scheduler and its inputs: the intake, the pause and, in a cluster, the work on partitions.
 
-import { Fitness } from '../../cluster/fitness.js';
-import { PartitionWork } from '../../cluster/partition-work.js';
-import { FailureMasker } from '../../cycle/intake/failure-masker.js';
-import { Intake, type IntakeOptions } from '../../cycle/intake/intake.js';
-import { Reports } from '../../cycle/intake/reports.js';
-import { OperatorPause } from '../../cycle/queue/pause.js';
-import { Scheduler } from '../../cycle/queue/scheduler.js';
-import { createIncumbentCheck } from '../../cycle/run/probe.js';
-import { createRunner } from '../../cycle/run/runner.js';
-import type { Readmission } from '../../identity/bindings/readmission.js';
-import { needsProof } from '../../model/binding.js';
-import { partitionOf } from '../../model/partition.js';
-import { isOwnRunId } from '../../model/run-id.js';
-import { released } from '../../state/records/changes.js';
-import { markReturns } from '../../state/records/mark-returns.js';
-import { BackoffRetries } from '../../updates/changes/backoff-retries.js';
-import type { Updater } from '../../updates/updater.js';
-import type { Base, Later } from './base.js';
-import type { Runs } from './run.js';
-import type { Network } from './transport.js';
+import { Fitness } from '../../cluster/fitness.ts';
+import { PartitionWork } from '../../cluster/partition-work.ts';
+import { FailureMasker } from '../../cycle/intake/failure-masker.ts';
+import { Intake, type IntakeOptions } from '../../cycle/intake/intake.ts';
+import { Reports } from '../../cycle/intake/reports.ts';
+import { OperatorPause } from '../../cycle/queue/pause.ts';
+import { Scheduler } from '../../cycle/queue/scheduler.ts';
+import { createIncumbentCheck } from '../../cycle/run/probe.ts';
+import { createRunner } from '../../cycle/run/runner.ts';
+import type { Readmission } from '../../identity/bindings/readmission.ts';
+import { needsProof } from '../../model/binding.ts';
+import { partitionOf } from '../../model/partition.ts';
+import { isOwnRunId } from '../../model/run-id.ts';
+import { released } from '../../state/records/changes.ts';
+import { markReturns } from '../../state/records/mark-returns.ts';
+import { BackoffRetries } from '../../updates/changes/backoff-retries.ts';
+import type { Updater } from '../../updates/updater.ts';
+import type { Base, Later } from './base.ts';
+import type { Runs } from './run.ts';
+import type { Network } from './transport.ts';
 
 export function createScheduler(
   base: Base,

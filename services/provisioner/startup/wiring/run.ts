@@ -1,22 +1,22 @@
 // Builds the helper, the confirmations and the runner's other dependencies.
 
 import { randomBytes } from 'node:crypto';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { createHelper, SiteHelper, type SiteHelperOptions } from '../../content/helper/site-helper.js';
-import { ProfileHelper } from '../../content/profiles/profile-helper.js';
-import { Confirmations, confirmTimeoutMs } from '../../cycle/confirmations.js';
-import { Breaker } from '../../cycle/queue/breaker.js';
-import { Fences } from '../../cycle/run/fences.js';
-import { IgnoredUpgrades } from '../../cycle/run/ignored-upgrades.js';
-import { createConfirmationPoller } from '../../cycle/run/probe.js';
-import type { RunnerDependencies } from '../../cycle/run/runner.js';
-import { TargetChecks } from '../../cycle/run/target-checks.js';
-import { lastDeliveredRun } from '../../model/node-record.js';
-import { newMarkedRunId } from '../../model/run-id.js';
-import { LastInputs } from '../../operator/dry-run/last-inputs.js';
-import { StoredDeliveries } from '../../updates/deliveries/deliveries.js';
-import type { Base, Later } from './base.js';
-import type { Network } from './transport.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { createHelper, SiteHelper, type SiteHelperOptions } from '../../content/helper/site-helper.ts';
+import { ProfileHelper } from '../../content/profiles/profile-helper.ts';
+import { Confirmations, confirmTimeoutMs } from '../../cycle/confirmations.ts';
+import { Breaker } from '../../cycle/queue/breaker.ts';
+import { Fences } from '../../cycle/run/fences.ts';
+import { IgnoredUpgrades } from '../../cycle/run/ignored-upgrades.ts';
+import { createConfirmationPoller } from '../../cycle/run/probe.ts';
+import type { RunnerDependencies } from '../../cycle/run/runner.ts';
+import { TargetChecks } from '../../cycle/run/target-checks.ts';
+import { lastDeliveredRun } from '../../model/node-record.ts';
+import { newMarkedRunId } from '../../model/run-id.ts';
+import { LastInputs } from '../../operator/dry-run/last-inputs.ts';
+import { StoredDeliveries } from '../../updates/deliveries/deliveries.ts';
+import type { Base, Later } from './base.ts';
+import type { Network } from './transport.ts';
 
 export interface Runs {
   readonly fences: Fences;

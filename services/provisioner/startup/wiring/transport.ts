@@ -1,24 +1,24 @@
 // Builds the connections to discovery and to nodes, and the node keys that guard them.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { insecureNodeCredentials } from '../../../../shared/grpc/client/node-credentials.js';
-import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';
-import { parseCidr } from '../../../../shared/net/dial-policy.js';
-import { systemLookup } from '../../../../shared/net/lookup.js';
-import { IdleStreams } from '../../cycle/intake/idle-streams.js';
-import { watchListener } from '../../cycle/intake/watch-listener.js';
-import { createDialer, createFirstContact, type DialerOptions } from '../../cycle/node-client/dialer.js';
-import { Tunnels } from '../../cycle/node-client/tunnels.js';
-import { DiscoveryCas } from '../../cycle/sightings/discovery-cas.js';
-import { DiscoveryClient } from '../../cycle/sightings/discovery-client.js';
-import { Sightings } from '../../cycle/sightings/sightings.js';
-import { SiteRefusals } from '../../cycle/sightings/site-refusals.js';
-import { guarded } from '../../identity/bindings/guard.js';
-import { NodeKeys } from '../../identity/bindings/node-keys.js';
-import type { Dial, FirstContact } from '../../model/node-agent.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import type { Trust } from '../trust.js';
-import type { Base, Later } from './base.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { insecureNodeCredentials } from '../../../../shared/grpc/client/node-credentials.ts';
+import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.ts';
+import { parseCidr } from '../../../../shared/net/dial-policy.ts';
+import { systemLookup } from '../../../../shared/net/lookup.ts';
+import { IdleStreams } from '../../cycle/intake/idle-streams.ts';
+import { watchListener } from '../../cycle/intake/watch-listener.ts';
+import { createDialer, createFirstContact, type DialerOptions } from '../../cycle/node-client/dialer.ts';
+import { Tunnels } from '../../cycle/node-client/tunnels.ts';
+import { DiscoveryCas } from '../../cycle/sightings/discovery-cas.ts';
+import { DiscoveryClient } from '../../cycle/sightings/discovery-client.ts';
+import { Sightings } from '../../cycle/sightings/sightings.ts';
+import { SiteRefusals } from '../../cycle/sightings/site-refusals.ts';
+import { guarded } from '../../identity/bindings/guard.ts';
+import { NodeKeys } from '../../identity/bindings/node-keys.ts';
+import type { Dial, FirstContact } from '../../model/node-agent.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { Trust } from '../trust.ts';
+import type { Base, Later } from './base.ts';
 
 export interface Network {
   readonly sightings: Sightings;

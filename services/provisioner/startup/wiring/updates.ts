@@ -1,31 +1,31 @@
 // Builds the updater, the tracking of installations and rollouts, and the delivery of CA statements.
 
-import { messageOf } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { PresenceProbe } from '../../cycle/node-client/presence.js';
-import type { RenewalSite } from '../../model/renewal-cause.js';
-import { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
-import { SelectionError } from '../../monitoring/selection/selector.js';
-import { Acknowledger } from '../../updates/acknowledger.js';
-import { ContentResults } from '../../updates/changes/content-results.js';
-import { Assessor } from '../../updates/installations/assessor.js';
-import { Inspector } from '../../updates/installations/inspector.js';
-import { InstallationTracker } from '../../updates/installations/tracker.js';
-import { recheckHelper } from '../../updates/plan/helper-change.js';
-import type { Planner } from '../../updates/plan/planner.js';
-import type { RolloutSite } from '../../updates/rollouts/context.js';
-import { LateFailures } from '../../updates/rollouts/late-failures.js';
-import { PendingUpdates } from '../../updates/rollouts/pending-updates.js';
-import { CaApproval } from '../../updates/site-ca/ca-approval.js';
-import { readApprovalFiles } from '../../updates/site-ca/ca-approval-files.js';
-import { CaDistribution } from '../../updates/site-ca/distribution.js';
-import { createUpdateRunner } from '../../updates/steps/sequences.js';
-import { Updater } from '../../updates/updater.js';
-import type { Base, Later } from './base.js';
-import type { Planners } from './plan.js';
-import type { Runs } from './run.js';
-import type { Network } from './transport.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { PresenceProbe } from '../../cycle/node-client/presence.ts';
+import type { RenewalSite } from '../../model/renewal-cause.ts';
+import { SiteWatch } from '../../monitoring/diagnosis/site-watch.ts';
+import { SelectionError } from '../../monitoring/selection/selector.ts';
+import { Acknowledger } from '../../updates/acknowledger.ts';
+import { ContentResults } from '../../updates/changes/content-results.ts';
+import { Assessor } from '../../updates/installations/assessor.ts';
+import { Inspector } from '../../updates/installations/inspector.ts';
+import { InstallationTracker } from '../../updates/installations/tracker.ts';
+import { recheckHelper } from '../../updates/plan/helper-change.ts';
+import type { Planner } from '../../updates/plan/planner.ts';
+import type { RolloutSite } from '../../updates/rollouts/context.ts';
+import { LateFailures } from '../../updates/rollouts/late-failures.ts';
+import { PendingUpdates } from '../../updates/rollouts/pending-updates.ts';
+import { CaApproval } from '../../updates/site-ca/ca-approval.ts';
+import { readApprovalFiles } from '../../updates/site-ca/ca-approval-files.ts';
+import { CaDistribution } from '../../updates/site-ca/distribution.ts';
+import { createUpdateRunner } from '../../updates/steps/sequences.ts';
+import { Updater } from '../../updates/updater.ts';
+import type { Base, Later } from './base.ts';
+import type { Planners } from './plan.ts';
+import type { Runs } from './run.ts';
+import type { Network } from './transport.ts';
 
 export function createUpdater(
   base: Base,

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { FanOut } from './fan-out.js';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { FanOut } from './fan-out.ts';
 
 const event: ProvisioningEvent = { type: 'PAUSED', by: '', message: '' };
 

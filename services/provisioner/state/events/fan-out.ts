@@ -1,6 +1,6 @@
 // Publishes each event to several sinks. A sink that throws affects neither the other sinks nor the publisher.
 
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
 
 /** Calls the sinks in the order in which they were added. */
 export class FanOut implements EventSink {

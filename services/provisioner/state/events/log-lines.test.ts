@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { loggerTo } from '../../../../shared/telemetry/logger.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { logLines } from './log-lines.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { loggerTo } from '../../../../shared/telemetry/logger.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { logLines } from './log-lines.ts';
 
 const runId = newRunId();
 const name = identity('a.example.net');

@@ -1,8 +1,8 @@
 // Writes a log line for each provisioning event. Operators' scripts match the field names.
 
-import { type EventRule, eventRules } from '../../../../shared/model/event-types.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { EventOf, EventSink, ProvisioningEvent } from '../../model/event.js';
+import { type EventRule, eventRules } from '../../../../shared/model/event-types.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { EventOf, EventSink, ProvisioningEvent } from '../../model/event.ts';
 
 /** This type makes the compiler check that each event has a rule, and has the properties that its rule reads. */
 const rules: { readonly [Type in ProvisioningEvent['type']]: EventRule<EventOf<Type>> } = eventRules;

@@ -1,15 +1,15 @@
 // Makes every change of a node's summary reach the event log: with the event that caused it, or else as a rate-limited
 // event of its own.
 
-import type { Timer } from '../../../../shared/async/clock.js';
-import { TtlCache } from '../../../../shared/async/ttl-cache.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import { latestAddressOf, type NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { isForgotten, isRecorded } from './apply-event.js';
-import type { NodeRecords } from './node-records.js';
-import { formerAddressOf, summaryOf } from './summary.js';
+import type { Timer } from '../../../../shared/async/clock.ts';
+import { TtlCache } from '../../../../shared/async/ttl-cache.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import { latestAddressOf, type NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { isForgotten, isRecorded } from './apply-event.ts';
+import type { NodeRecords } from './node-records.ts';
+import { formerAddressOf, summaryOf } from './summary.ts';
 
 export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'holds' | 'setListener' | 'markAnnounced'>;

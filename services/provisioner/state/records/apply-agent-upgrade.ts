@@ -1,14 +1,14 @@
 // Computes how the progress of an agent's upgrade changes a node's record. Only a fallback has an event, because the
 // node's next check-in repeats the rest.
 
-import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
-import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
-import type { CheckIn } from '../../../../shared/model/check-in.js';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
-import { maxMessageLength } from './apply-to-run.js';
-import type { Change } from './record-change.js';
-import { storableText } from './storable-text.js';
+import type { ActivationFailure } from '../../../../shared/model/activation-failure.ts';
+import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.ts';
+import type { CheckIn } from '../../../../shared/model/check-in.ts';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { isOpen, type NodeRecord } from '../../model/node-record.ts';
+import { maxMessageLength } from './apply-to-run.ts';
+import type { Change } from './record-change.ts';
+import { storableText } from './storable-text.ts';
 
 /** Makes a pending update wait for the download that its attempt has found in progress. */
 export function downloadAwaited(

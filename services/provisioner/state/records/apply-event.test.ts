@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { boot } from '../../../../test/support/node-events.js';
-import { sampleEvents } from '../../../../test/support/provisioning-events.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { applyEvent, isUnexpectedReturn, type RecordedEvent } from './apply-event.js';
-import { takenOver } from './changes.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { boot } from '../../../../test/support/node-events.ts';
+import { sampleEvents } from '../../../../test/support/provisioning-events.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { applyEvent, isUnexpectedReturn, type RecordedEvent } from './apply-event.ts';
+import { takenOver } from './changes.ts';
 
 const first = sampleEvents('a', newRunId());
 const second = sampleEvents('a', newRunId());

@@ -1,11 +1,11 @@
 // Computes a node's record from its previous record and a provisioning event. All functions are pure. Applying a
 // record's latest events again gives the same record, which makes replay safe.
 
-import type { EventOf, ProvisioningEvent } from '../../model/event.js';
-import { isLoopReturn } from '../../model/node-past.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { confirmed, finished, missed, rolledBack, running, started } from './apply-run-event.js';
-import { runReplaced, updated } from './apply-update-event.js';
+import type { EventOf, ProvisioningEvent } from '../../model/event.ts';
+import { isLoopReturn } from '../../model/node-past.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { confirmed, finished, missed, rolledBack, running, started } from './apply-run-event.ts';
+import { runReplaced, updated } from './apply-update-event.ts';
 import {
   atBoot,
   type Change,
@@ -18,8 +18,8 @@ import {
   returned,
   upgradesEnded,
   withChange,
-} from './record-change.js';
-import { storableText } from './storable-text.js';
+} from './record-change.ts';
+import { storableText } from './storable-text.ts';
 
 const recordedTypes = [
   'HOST_QUEUED',

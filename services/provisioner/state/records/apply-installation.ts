@@ -1,12 +1,12 @@
 // Computes how a node's reported installation changes its record. No event is needed to recover this change after a
 // crash, because the node's next check-in repeats it.
 
-import { type Credential, credentialId } from '../../../../shared/model/installation.js';
-import { firstExpiry } from '../../model/compat/older-agents.js';
-import { type DeliveryMatch, installedCertificates } from '../../model/delivery-match.js';
-import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.js';
-import { isUnknownContent } from '../../model/unknown-content.js';
-import type { Change } from './record-change.js';
+import { type Credential, credentialId } from '../../../../shared/model/installation.ts';
+import { firstExpiry } from '../../model/compat/older-agents.ts';
+import { type DeliveryMatch, installedCertificates } from '../../model/delivery-match.ts';
+import { installedRun, type NodeRecord, type RecordedInstallation } from '../../model/node-record.ts';
+import { isUnknownContent } from '../../model/unknown-content.ts';
+import type { Change } from './record-change.ts';
 
 export function installed(
   record: NodeRecord,

@@ -1,11 +1,11 @@
 // Computes how the events of a run change its node's record.
 
-import { activationReason } from '../../../../shared/model/activation-failure.js';
-import { findCause } from '../../../../shared/model/causes.js';
-import type { BootId, RunId } from '../../../../shared/model/identity.js';
-import { keepEnds } from '../../../../shared/text.js';
-import type { EventOf } from '../../model/event.js';
-import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.js';
+import { activationReason } from '../../../../shared/model/activation-failure.ts';
+import { findCause } from '../../../../shared/model/causes.ts';
+import type { BootId, RunId } from '../../../../shared/model/identity.ts';
+import { keepEnds } from '../../../../shared/text.ts';
+import type { EventOf } from '../../model/event.ts';
+import { lastUnconfirmedRun, maxConsecutiveUpgrades, recentUpgrades } from '../../model/node-past.ts';
 import {
   findRun,
   isRefusedNewcomer,
@@ -13,11 +13,11 @@ import {
   lastFinishedRun,
   type NodeRecord,
   type RecordedRun,
-} from '../../model/node-record.js';
-import { applyToRun, maxMessageLength, startedRun } from './apply-to-run.js';
-import { updatesEnded } from './apply-update-event.js';
-import { type Change, failed, gone, idleState, returned, upgradesEnded } from './record-change.js';
-import { storableText } from './storable-text.js';
+} from '../../model/node-record.ts';
+import { applyToRun, maxMessageLength, startedRun } from './apply-to-run.ts';
+import { updatesEnded } from './apply-update-event.ts';
+import { type Change, failed, gone, idleState, returned, upgradesEnded } from './record-change.ts';
+import { storableText } from './storable-text.ts';
 
 export function started(record: NodeRecord, event: EventOf<'RUN_STARTED'>, at: number): Change {
   const { runId, address, failuresInRow: failures } = event;

@@ -1,8 +1,8 @@
 // Computes a run from its events. A node's record and its longer history both use these pure functions.
 
-import type { EventOf, ProvisioningEvent } from '../../model/event.js';
-import type { RecordedRun } from '../../model/node-record.js';
-import { storableText } from './storable-text.js';
+import type { EventOf, ProvisioningEvent } from '../../model/event.ts';
+import type { RecordedRun } from '../../model/node-record.ts';
+import { storableText } from './storable-text.ts';
 
 /** The characters of a message in a node record. @limit store The message is truncated. */
 export const maxMessageLength = 1_000;

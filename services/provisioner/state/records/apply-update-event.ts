@@ -1,15 +1,15 @@
 // Computes how updates, renewals and check-ins change a node's record. They never change its state.
 
-import { findCause } from '../../../../shared/model/causes.js';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { credentialId } from '../../../../shared/model/installation.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { keepEnds } from '../../../../shared/text.js';
-import { countRejections } from '../../model/compat/older-agents.js';
-import type { EventOf } from '../../model/event.js';
-import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
-import { isRenewable } from '../../model/node-condition.js';
-import type { NodeRecord, RecordedCheckIn, RecordedUpdate, UpdateState } from '../../model/node-record.js';
+import { findCause } from '../../../../shared/model/causes.ts';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { credentialId } from '../../../../shared/model/installation.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { keepEnds } from '../../../../shared/text.ts';
+import { countRejections } from '../../model/compat/older-agents.ts';
+import type { EventOf } from '../../model/event.ts';
+import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.ts';
+import { isRenewable } from '../../model/node-condition.ts';
+import type { NodeRecord, RecordedCheckIn, RecordedUpdate, UpdateState } from '../../model/node-record.ts';
 import {
   checkInResolutionMs,
   concernsWholeNode,
@@ -17,11 +17,11 @@ import {
   lastDeliveredRun,
   type RenewalFailure,
   type WaitingRenewal,
-} from '../../model/node-record.js';
-import { fellBack } from './apply-agent-upgrade.js';
-import { maxMessageLength } from './apply-to-run.js';
-import type { Change } from './record-change.js';
-import { storableText } from './storable-text.js';
+} from '../../model/node-record.ts';
+import { fellBack } from './apply-agent-upgrade.ts';
+import { maxMessageLength } from './apply-to-run.ts';
+import type { Change } from './record-change.ts';
+import { storableText } from './storable-text.ts';
 
 export function updated(
   record: NodeRecord,

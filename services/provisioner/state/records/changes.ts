@@ -1,13 +1,13 @@
 // Computes the changes to a record that no provisioning event describes: sightings, checks of static targets and
 // restarts of the provisioner. All functions are pure.
 
-import { maxUnstoppedServices, type WithServiceProblems } from '../../../../shared/model/installation.js';
-import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { serviceProblemsOf } from '../../model/service-problems.js';
-import { maxMessageLength } from './apply-to-run.js';
-import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.js';
-import { storableText } from './storable-text.js';
+import { maxUnstoppedServices, type WithServiceProblems } from '../../../../shared/model/installation.ts';
+import type { NodeGoneEvent, ProvisionedEvent, SightedNode } from '../../model/node-event.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { serviceProblemsOf } from '../../model/service-problems.ts';
+import { maxMessageLength } from './apply-to-run.ts';
+import { type Change, configuredElsewhere, gone, idleState, withChange } from './record-change.ts';
+import { storableText } from './storable-text.ts';
 
 type ServiceProblems = WithServiceProblems['serviceProblems'];
 

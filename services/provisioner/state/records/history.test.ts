@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { boot, identity } from '../../../../test/support/node-events.js';
-import { event } from '../../../../test/support/provisioning-events.js';
-import { eventEncoder } from '../../api/convert-event.js';
-import { createHistoryLoader } from '../../api/recorded-events.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import type { LogItem, ReadRange } from '../../model/log-reader.js';
-import { headerOf } from '../events/log/header.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { boot, identity } from '../../../../test/support/node-events.ts';
+import { event } from '../../../../test/support/provisioning-events.ts';
+import { eventEncoder } from '../../api/convert-event.ts';
+import { createHistoryLoader } from '../../api/recorded-events.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import type { LogItem, ReadRange } from '../../model/log-reader.ts';
+import { headerOf } from '../events/log/header.ts';
 
 const node = identity('a.example.net');
 const [first, second] = [newRunId(), newRunId()];

@@ -1,10 +1,10 @@
 // Builds a node's longer history from its events, with the functions that build its record.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
-import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
-import { applyToRun, startedRun } from './apply-to-run.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import type { NodeRecord, RecordedRun } from '../../model/node-record.ts';
+import { applyEvent, isForgotten, isRecorded } from './apply-event.ts';
+import { applyToRun, startedRun } from './apply-to-run.ts';
 
 /** An event with the time and the instance ID with which it was logged. */
 export interface HistoryEvent {

@@ -1,10 +1,10 @@
 // Marks a node's return to provisioning mode as requested by an operator, or as unexpected.
 
-import type { EventSink } from '../../model/event.js';
-import { returnRequester } from '../../model/node-past.js';
-import type { Runtime } from '../../model/runtime.js';
-import { isUnexpectedReturn } from './apply-event.js';
-import type { NodeRecords } from './node-records.js';
+import type { EventSink } from '../../model/event.ts';
+import { returnRequester } from '../../model/node-past.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { isUnexpectedReturn } from './apply-event.ts';
+import type { NodeRecords } from './node-records.ts';
 
 /** Returns a sink that marks HOST_QUEUED events, logs unexpected returns, and passes all events on. */
 export function markReturns(

@@ -1,17 +1,17 @@
 import { describe, expect, it, vi } from 'vitest';
-import { sleep } from '../../../../shared/async/clock.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { identity, provisionedEvent } from '../../../../test/support/node-events.js';
-import { sampleEvents } from '../../../../test/support/provisioning-events.js';
-import { allPartitions, partitionOf } from '../../model/partition.js';
-import { MemoryRecordStore } from '../store/local/memory-record-store.js';
-import { StoreError } from '../store/log-store.js';
-import type { NodeRecordStore } from '../store/node-record-store.js';
-import type { RecordedEvent } from './apply-event.js';
-import { leftUnadmitted } from './changes.js';
-import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.js';
-import type { Change } from './record-change.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { identity, provisionedEvent } from '../../../../test/support/node-events.ts';
+import { sampleEvents } from '../../../../test/support/provisioning-events.ts';
+import { allPartitions, partitionOf } from '../../model/partition.ts';
+import { MemoryRecordStore } from '../store/local/memory-record-store.ts';
+import { StoreError } from '../store/log-store.ts';
+import type { NodeRecordStore } from '../store/node-record-store.ts';
+import type { RecordedEvent } from './apply-event.ts';
+import { leftUnadmitted } from './changes.ts';
+import { NodeRecords, type NodeRecordsOptions, type RecordedEventSource } from './node-records.ts';
+import type { Change } from './record-change.ts';
 
 const a = sampleEvents('a');
 

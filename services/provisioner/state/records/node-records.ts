@@ -1,29 +1,29 @@
 // Keeps the records of the nodes that this process owns in memory, updates them from events, and writes them to the
 // store in batches. After a crash, a replay of the event log recovers the changes that events made.
 
-import { type Timer, waitAtMost } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { RecordOrder, SortCursor } from '../../model/node-order.js';
-import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../../model/node-record.js';
-import { partitionCount, partitionOf } from '../../model/partition.js';
-import type { Runtime } from '../../model/runtime.js';
-import { StoreError } from '../store/log-store.js';
+import { type Timer, waitAtMost } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { RecordOrder, SortCursor } from '../../model/node-order.ts';
+import type { NodeFilter, NodeRecord, RecordedRun, RecordOf } from '../../model/node-record.ts';
+import { partitionCount, partitionOf } from '../../model/partition.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { StoreError } from '../store/log-store.ts';
 import type {
   LoadedRecords,
   LogPosition,
   NodeRecordStore,
   OwnershipCheck,
   RecordCount,
-} from '../store/node-record-store.js';
-import { differsOnlyInActivity } from '../store/record-activity.js';
-import { applyEvent, isForgotten, isRecorded } from './apply-event.js';
-import { takenOver } from './changes.js';
-import type { HistoryEvent } from './history.js';
-import { type Change, newRecord, withChange } from './record-change.js';
-import { noteChange, noteRecovery } from './summary.js';
-import { UnloggedChanges } from './unlogged-changes.js';
+} from '../store/node-record-store.ts';
+import { differsOnlyInActivity } from '../store/record-activity.ts';
+import { applyEvent, isForgotten, isRecorded } from './apply-event.ts';
+import { takenOver } from './changes.ts';
+import type { HistoryEvent } from './history.ts';
+import { type Change, newRecord, withChange } from './record-change.ts';
+import { noteChange, noteRecovery } from './summary.ts';
+import { UnloggedChanges } from './unlogged-changes.ts';
 
 /** The committed events that records are built from. */
 export interface RecordedEventSource {

@@ -1,9 +1,9 @@
 // Creates and changes node records, and defines the changes that several kinds of event share.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import { isWithin, recentReturns, upgradedBootMs } from '../../model/node-past.js';
-import type { NodeRecord, NodeState } from '../../model/node-record.js';
-import { refusalReason } from '../../model/outcome.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import { isWithin, recentReturns, upgradedBootMs } from '../../model/node-past.ts';
+import type { NodeRecord, NodeState } from '../../model/node-record.ts';
+import { refusalReason } from '../../model/outcome.ts';
 
 /** The properties to replace, or undefined to leave the record as it is. */
 export type Change = Partial<NodeRecord> | undefined;

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { sampleEvents } from '../../../../test/support/provisioning-events.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { applyEvent, type RecordedEvent } from './apply-event.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { sampleEvents } from '../../../../test/support/provisioning-events.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { applyEvent, type RecordedEvent } from './apply-event.ts';
 
 const events = sampleEvents('a', newRunId());
 const begun = [events.HOST_QUEUED, events.RUN_STARTED];

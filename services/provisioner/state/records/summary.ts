@@ -1,8 +1,8 @@
 // Summarises a record for subscribers, and notes in the record when that summary changes. All functions are pure.
 
 import { isDeepStrictEqual } from 'node:util';
-import { latestAddressOf, type NodeRecord } from '../../model/node-record.js';
-import type { NodeSummary } from '../../model/node-summary.js';
+import { latestAddressOf, type NodeRecord } from '../../model/node-record.ts';
+import type { NodeSummary } from '../../model/node-summary.ts';
 
 export function summaryOf(record: NodeRecord): NodeSummary {
   const { state, reason, profile = '', revision = '', version, labels, certificates = [] } = record;

@@ -1,6 +1,6 @@
 // Tracks the unstored changes to node records that no event carries. A replay of the event log cannot recover them.
 
-import type { Identity } from '../../../../shared/model/identity.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
 
 export class UnloggedChanges {
   /** The sequence number of each node's last change. */

@@ -1,6 +1,6 @@
 // Describes the state of a store that depends on a database server.
 
-import { StartError } from '../../../../shared/process/start-error.js';
+import { StartError } from '../../../../shared/process/start-error.ts';
 
 /** The stores cannot be opened now, but a later attempt may succeed without a change of settings. */
 export class DatabaseUnavailableError extends StartError {}

@@ -1,17 +1,17 @@
 // Imports a single provisioner's data_dir into a cluster's database.
 
-import { StartError } from '../../../../shared/process/start-error.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { olderRolloutConverter } from './local/compat/older-rollouts.js';
-import { type OpenOptions, openExistingStore } from './local/open.js';
-import { PauseFile } from './local/pause-file.js';
-import { type Journals, withJournals } from './local/scan-journals.js';
-import { WebhookFile } from './local/webhook-file.js';
-import { type LogStore, readBatches } from './log-store.js';
-import { DatabaseError } from './postgres/database.js';
-import { type CopiedCounts, importInto } from './postgres/import.js';
-import { openDatabase } from './postgres/open-database.js';
-import type { ImportSource, Progress, StoreBatch } from './transfer.js';
+import { StartError } from '../../../../shared/process/start-error.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import { olderRolloutConverter } from './local/compat/older-rollouts.ts';
+import { type OpenOptions, openExistingStore } from './local/open.ts';
+import { PauseFile } from './local/pause-file.ts';
+import { type Journals, withJournals } from './local/scan-journals.ts';
+import { WebhookFile } from './local/webhook-file.ts';
+import { type LogStore, readBatches } from './log-store.ts';
+import { DatabaseError } from './postgres/database.ts';
+import { type CopiedCounts, importInto } from './postgres/import.ts';
+import { openDatabase } from './postgres/open-database.ts';
+import type { ImportSource, Progress, StoreBatch } from './transfer.ts';
 
 export interface ImportResult extends Readonly<CopiedCounts> {
   /** `host:port/database`. */

@@ -1,7 +1,7 @@
 // The stored form of the keyed store's entries and counters, and the limits that every implementation enforces.
 
 import { randomUUID } from 'node:crypto';
-import type { KeyedEntry, PutOptions } from './keyed-store.js';
+import type { KeyedEntry, PutOptions } from './keyed-store.ts';
 
 export interface KeyedRow {
   readonly space: string;

@@ -1,7 +1,7 @@
 // The storage interface of the event log.
 
-import type { Order } from '../../model/log-reader.js';
-import { type LogRecord, lastOf, type StoredRecord } from './record.js';
+import type { Order } from '../../model/log-reader.ts';
+import { type LogRecord, lastOf, type StoredRecord } from './record.ts';
 
 /** An atomic change to the log. */
 export interface Change {

@@ -1,8 +1,8 @@
 // Defines the storage interface for node records.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { RecordOrder, SortCursor } from '../../model/node-order.js';
-import type { NodeFilter, NodeRecord, NodeState } from '../../model/node-record.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { RecordOrder, SortCursor } from '../../model/node-order.ts';
+import type { NodeFilter, NodeRecord, NodeState } from '../../model/node-record.ts';
 
 /** A position in the event log. Records include the effects of all events up to and including `sequence`. */
 export interface LogPosition {

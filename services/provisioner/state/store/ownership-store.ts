@@ -1,6 +1,6 @@
 // Defines the storage interface for cluster members and their partition leases.
 
-import type { ClusterView, Member, MemberInfo, MemberState } from '../../model/member.js';
+import type { ClusterView, Member, MemberInfo, MemberState } from '../../model/member.ts';
 
 /** A longer gap between a member's heartbeats, as a fraction of its lease, suggests that the store was unavailable. */
 export const interruptionFraction = 2 / 3;

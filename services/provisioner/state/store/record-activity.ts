@@ -2,7 +2,7 @@
 // the record, so that a routine check-in does not rewrite it.
 
 import { isDeepStrictEqual } from 'node:util';
-import type { NodeRecord } from '../../model/node-record.js';
+import type { NodeRecord } from '../../model/node-record.ts';
 
 /** A stored format. A value is null if the record lacks it. */
 export type Activity = readonly [

@@ -7,8 +7,8 @@
 // Numbers are big-endian. The time, in Unix milliseconds, and the sequence number are doubles. The header is UTF-8 text:
 // the type, identity, run ID, outcome and configuration digest, separated by NUL.
 
-import type { ProvisioningEvent } from '../../model/event.js';
-import type { EventHeader, LogItem } from '../../model/log-reader.js';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import type { EventHeader, LogItem } from '../../model/log-reader.ts';
 
 /** An encoded event, ready to be written. */
 export interface EventRecord {

@@ -1,7 +1,7 @@
 // The storage interface of an event log that several processes write. The store numbers events when it commits them.
 
-import type { EventHeader, ReadRange } from '../../model/log-reader.js';
-import type { StoredRecord } from './record.js';
+import type { EventHeader, ReadRange } from '../../model/log-reader.ts';
+import type { StoredRecord } from './record.ts';
 
 export interface LogHead {
   readonly logId: string;

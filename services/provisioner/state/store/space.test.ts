@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import * as z from 'zod';
-import { MemoryKeyedStore } from './local/memory-keyed-store.js';
-import { Space } from './space.js';
+import { MemoryKeyedStore } from './local/memory-keyed-store.ts';
+import { Space } from './space.ts';
 
 const schema = z.object({
   count: z.number().default(0),

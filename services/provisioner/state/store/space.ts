@@ -7,7 +7,7 @@
 
 import { setImmediate } from 'node:timers/promises';
 import type * as z from 'zod';
-import { type KeyedStore, type PutOptions, type SiteKey, type SpaceName, siteSpace } from './keyed-store.js';
+import { type KeyedStore, type PutOptions, type SiteKey, type SpaceName, siteSpace } from './keyed-store.ts';
 
 export interface Versioned<T> {
   readonly value: T;

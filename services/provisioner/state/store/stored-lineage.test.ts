@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MemoryKeyedStore } from './local/memory-keyed-store.js';
-import { StoredLineage } from './stored-lineage.js';
+import { MemoryKeyedStore } from './local/memory-keyed-store.ts';
+import { StoredLineage } from './stored-lineage.ts';
 
 test('leaves a store without events empty, and keeps the lineage through a failover', async () => {
   const store = new MemoryKeyedStore();

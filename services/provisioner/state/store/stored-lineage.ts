@@ -1,8 +1,8 @@
 // Reads the store's lineage, and records it in a store that has none.
 
-import { type Lineage, lineageOf, lineageSchema } from '../../model/lineage.js';
-import { type KeyedStore, siteSpace } from './keyed-store.js';
-import { siteEntry } from './space.js';
+import { type Lineage, lineageOf, lineageSchema } from '../../model/lineage.ts';
+import { type KeyedStore, siteSpace } from './keyed-store.ts';
+import { siteEntry } from './space.ts';
 
 export class StoredLineage {
   readonly #store: KeyedStore;

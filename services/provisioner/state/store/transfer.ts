@@ -1,11 +1,11 @@
 // Defines the batches in which a backup, a restore or an import streams a whole store, and how it reports progress.
 
-import type { NodeRecord } from '../../model/node-record.js';
-import type { WebhookCursor } from '../../model/webhook.js';
-import type { CounterRow, KeyedRow } from './keyed-rows.js';
-import type { LogPosition } from './node-record-store.js';
-import type { PauseRecord } from './pause-store.js';
-import type { StoredRecord } from './record.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { WebhookCursor } from '../../model/webhook.ts';
+import type { CounterRow, KeyedRow } from './keyed-rows.ts';
+import type { LogPosition } from './node-record-store.ts';
+import type { PauseRecord } from './pause-store.ts';
+import type { StoredRecord } from './record.ts';
 
 /** A part of a store. No entry, counter or record occurs in two batches. */
 export interface StoreBatch {

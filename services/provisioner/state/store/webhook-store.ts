@@ -1,6 +1,6 @@
 // Defines the storage interface for webhook cursors.
 
-import type { WebhookCursor } from '../../model/webhook.js';
+import type { WebhookCursor } from '../../model/webhook.ts';
 
 export interface ClaimedCursor {
   /** A fencing token: only the latest claim may save the cursor. */

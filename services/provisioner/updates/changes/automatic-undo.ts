@@ -8,16 +8,16 @@
 // The undo takes back the whole change, including its freezes. It has the change's --batch, --max-failures, --wait and
 // --allow-deferred, but never --force or --allow-breaking.
 
-import { provesFailure } from '../../../../shared/model/causes.js';
-import { shortRevision } from '../../../../shared/model/profiles-revision.js';
-import { changeIdOf, type Publication } from '../revisions/revision-store.js';
-import type { Rollout } from '../rollouts/rollout.js';
-import { failureStop } from '../rollouts/transitions.js';
-import type { Change } from './change.js';
-import { type ChangeHistory, findChange } from './change-history.js';
-import type { FailedNode } from './content-results.js';
-import type { ChangeContext } from './context.js';
-import { hasContent, type UndoFinder } from './undo.js';
+import { provesFailure } from '../../../../shared/model/causes.ts';
+import { shortRevision } from '../../../../shared/model/profiles-revision.ts';
+import { changeIdOf, type Publication } from '../revisions/revision-store.ts';
+import type { Rollout } from '../rollouts/rollout.ts';
+import { failureStop } from '../rollouts/transitions.ts';
+import type { Change } from './change.ts';
+import { type ChangeHistory, findChange } from './change-history.ts';
+import type { FailedNode } from './content-results.ts';
+import type { ChangeContext } from './context.ts';
+import { hasContent, type UndoFinder } from './undo.ts';
 
 export type UndoDecision = { readonly target: Publication } | { readonly declined: string };
 

@@ -1,8 +1,8 @@
 // Delays a change on a restored site until its nodes have checked in, because their plans rest on the backup until then.
 
-import { isNotSeenSinceRestore } from '../../model/restored.js';
-import type { RolloutSite } from '../rollouts/context.js';
-import type { Change } from './change.js';
+import { isNotSeenSinceRestore } from '../../model/restored.ts';
+import type { RolloutSite } from '../rollouts/context.ts';
+import type { Change } from './change.ts';
 
 type Site = Pick<RolloutSite, 'records' | 'storeId' | 'isStoreRestored' | 'clock'>;
 

@@ -1,10 +1,10 @@
 // Ends the backoff of a new machine that has failed or that the helper defers, once the profiles would give it other content.
 
 import { LRUCache } from 'lru-cache';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { RecordOf } from '../../model/node-record.js';
-import { lastFinishedRun } from '../../model/node-record.js';
-import type { Planner } from '../plan/planner.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import { lastFinishedRun } from '../../model/node-record.ts';
+import type { Planner } from '../plan/planner.ts';
 
 export interface BackoffRetriesOptions {
   readonly recordOf: RecordOf;

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { RevisionStore } from '../revisions/revision-store.js';
-import { ChangeDriver, type DriverContext } from './change-driver.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { RevisionStore } from '../revisions/revision-store.ts';
+import { ChangeDriver, type DriverContext } from './change-driver.ts';
 
 test('a stalled member cannot publish a change that another member has deleted', async () => {
   const revisions = new RevisionStore(new MemoryKeyedStore());

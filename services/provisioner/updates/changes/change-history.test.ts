@@ -1,10 +1,10 @@
 import { randomUUID } from 'node:crypto';
 import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
-import type { NodeRecord } from '../../model/node-record.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { type ChangeHistory, findChange, readChanges } from './change-history.js';
-import { ContentResults, type ContentResultsOptions } from './content-results.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { type ChangeHistory, findChange, readChanges } from './change-history.ts';
+import { ContentResults, type ContentResultsOptions } from './content-results.ts';
 
 const revision = 'bbbbbbbbbbbbbbbb';
 const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1, title: 'Edit' };

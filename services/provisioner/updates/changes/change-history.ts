@@ -1,13 +1,13 @@
 // Lists the site's changes with their results. A publication without a stored change is listed as one too.
 
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { count, quote } from '../../../../shared/text.js';
-import { ControlError } from '../../model/control-error.js';
-import { changeIdOf, type History, type Publication } from '../revisions/revision-store.js';
-import { isActive, type Rollout } from '../rollouts/rollout.js';
-import { type Change, type ChangeResult, excerptOf } from './change.js';
-import { inferPublication } from './compat/older-links.js';
-import type { ChangeContext } from './context.js';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { count, quote } from '../../../../shared/text.ts';
+import { ControlError } from '../../model/control-error.ts';
+import { changeIdOf, type History, type Publication } from '../revisions/revision-store.ts';
+import { isActive, type Rollout } from '../rollouts/rollout.ts';
+import { type Change, type ChangeResult, excerptOf } from './change.ts';
+import { inferPublication } from './compat/older-links.ts';
+import type { ChangeContext } from './context.ts';
 
 type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'>;
 

@@ -1,12 +1,12 @@
 import { expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { inputFor } from '../../../../test/support/plans.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { Planner } from '../plan/planner.js';
-import { planPage } from './change-plan.js';
-import { Scope, type ScopeOptions } from './scope.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { inputFor } from '../../../../test/support/plans.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { Planner } from '../plan/planner.ts';
+import { planPage } from './change-plan.ts';
+import { Scope, type ScopeOptions } from './scope.ts';
 
 const { signal } = new AbortController();
 const profile = (name: string, body: string) =>

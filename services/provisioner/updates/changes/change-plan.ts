@@ -1,10 +1,10 @@
 // Plans a change page by page: for its review, for its guard, and to select its nodes.
 
-import type { LeftOutReason } from '../../../../shared/model/plan-selection.js';
-import type { Planner, PlanPage } from '../plan/planner.js';
-import type { NodePlan } from '../plan/verdict.js';
-import { addLeftOut, type ChangeOptions, type LeftOut, noneLeftOut } from './change.js';
-import type { Scope } from './scope.js';
+import type { LeftOutReason } from '../../../../shared/model/plan-selection.ts';
+import type { Planner, PlanPage } from '../plan/planner.ts';
+import type { NodePlan } from '../plan/verdict.ts';
+import { addLeftOut, type ChangeOptions, type LeftOut, noneLeftOut } from './change.ts';
+import type { Scope } from './scope.ts';
 
 export interface ChangePlan extends Pick<ChangeOptions, 'force' | 'allowRemoval'> {
   readonly planner: Pick<Planner, 'page'>;

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { ChangeStore } from './change-store.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { ChangeStore } from './change-store.ts';
 
 test('an edit keeps the fields that a later release has stored', async () => {
   const limits = { batchSize: 1, batchPercent: 0, maxFailures: 1, waitMs: 1 };

@@ -1,10 +1,10 @@
 // Keeps changes, and the names in their scopes, in the keyed store.
 
 import * as z from 'zod';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { Space } from '../../state/store/space.js';
-import { type Change, changeSchema, type EarlierFailures } from './change.js';
-import type { ScopeOptions } from './scope.js';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { Space } from '../../state/store/space.ts';
+import { type Change, changeSchema, type EarlierFailures } from './change.ts';
+import type { ScopeOptions } from './scope.ts';
 
 export const scopePageSchema = z.array(z.string());
 

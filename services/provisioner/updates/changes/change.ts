@@ -1,7 +1,7 @@
 // Defines a change. The keyed store keeps it whole, so property names are a stored format.
 
 import * as z from 'zod';
-import type { NodeSelection } from '../../model/node-selection.js';
+import type { NodeSelection } from '../../model/node-selection.ts';
 
 const text = z.string();
 const number = z.number();

@@ -1,32 +1,32 @@
 // Reviews, starts, stops and undoes changes, and takes over those whose driver has left the cluster or was restarted.
 
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { provesFailure } from '../../../../shared/model/causes.js';
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { contentFailureOf } from '../../model/content-failure.js';
-import { ControlError } from '../../model/control-error.js';
-import type { Proposal } from '../revisions/publisher.js';
-import { changeIdOf, type Publication } from '../revisions/revision-store.js';
-import type { RolloutUndo } from '../rollouts/attention.js';
-import type { Rollout } from '../rollouts/rollout.js';
-import { liveInstances, watchMembers } from '../rollouts/takeover.js';
-import type { Change } from './change.js';
-import { ChangeDriver, type DriverContext } from './change-driver.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { provesFailure } from '../../../../shared/model/causes.ts';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { contentFailureOf } from '../../model/content-failure.ts';
+import { ControlError } from '../../model/control-error.ts';
+import type { Proposal } from '../revisions/publisher.ts';
+import { changeIdOf, type Publication } from '../revisions/revision-store.ts';
+import type { RolloutUndo } from '../rollouts/attention.ts';
+import type { Rollout } from '../rollouts/rollout.ts';
+import { liveInstances, watchMembers } from '../rollouts/takeover.ts';
+import type { Change } from './change.ts';
+import { ChangeDriver, type DriverContext } from './change-driver.ts';
 import {
   type ChangeHistory,
   findChange,
   type ListedChange,
   publishedBy,
   readChanges,
-} from './change-history.js';
-import { type ChangePage, planPage } from './change-plan.js';
-import { profileWithFailure } from './content-results.js';
-import type { ChangeContext } from './context.js';
-import { publicationOf, type Withdrawal, withdrawalTo } from './publications.js';
-import { Scope, type ScopeOptions } from './scope.js';
-import { type ChangeRequest, startChange } from './start-change.js';
-import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.js';
+} from './change-history.ts';
+import { type ChangePage, planPage } from './change-plan.ts';
+import { profileWithFailure } from './content-results.ts';
+import type { ChangeContext } from './context.ts';
+import { publicationOf, type Withdrawal, withdrawalTo } from './publications.ts';
+import { Scope, type ScopeOptions } from './scope.ts';
+import { type ChangeRequest, startChange } from './start-change.ts';
+import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.ts';
 
 /** A change as a caller describes it. */
 export interface ChangeDraft extends Pick<ChangeRequest, 'options' | 'allowBreaking'> {

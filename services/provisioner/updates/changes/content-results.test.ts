@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { inputFor } from '../../../../test/support/plans.js';
-import { workingRevision } from '../../model/content-failure.js';
-import { formatFingerprint } from '../../model/fingerprint.js';
-import type { NodeRecord, RecordedUpdate } from '../../model/node-record.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { RolloutStore } from '../rollouts/rollout-store.js';
-import { BackoffRetries } from './backoff-retries.js';
-import { ContentResults } from './content-results.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { inputFor } from '../../../../test/support/plans.ts';
+import { workingRevision } from '../../model/content-failure.ts';
+import { formatFingerprint } from '../../model/fingerprint.ts';
+import type { NodeRecord, RecordedUpdate } from '../../model/node-record.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { RolloutStore } from '../rollouts/rollout-store.ts';
+import { BackoffRetries } from './backoff-retries.ts';
+import { ContentResults } from './content-results.ts';
 
 const { signal } = new AbortController();
 const profilesWith = (conf: string, motd = 'hello') =>

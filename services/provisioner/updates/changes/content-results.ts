@@ -3,19 +3,19 @@
 
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
-import { findCause } from '../../../../shared/model/causes.js';
-import { startOfRun } from '../../../../shared/model/identity.js';
-import { type ContentFailure, contentFailureOf, isLastingFailure } from '../../model/content-failure.js';
-import type { EventSink, ProvisioningEvent } from '../../model/event.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { rejectionCause } from '../../model/outcome.js';
-import { hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Listed, Space } from '../../state/store/space.js';
-import type { Planner } from '../plan/planner.js';
-import type { RolloutSite } from '../rollouts/context.js';
-import type { Rollout } from '../rollouts/rollout.js';
-import type { RolloutStore } from '../rollouts/rollout-store.js';
+import { findCause } from '../../../../shared/model/causes.ts';
+import { startOfRun } from '../../../../shared/model/identity.ts';
+import { type ContentFailure, contentFailureOf, isLastingFailure } from '../../model/content-failure.ts';
+import type { EventSink, ProvisioningEvent } from '../../model/event.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { rejectionCause } from '../../model/outcome.ts';
+import { hasServiceFinding, serviceProblemsOf } from '../../model/service-problems.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Listed, Space } from '../../state/store/space.ts';
+import type { Planner } from '../plan/planner.ts';
+import type { RolloutSite } from '../rollouts/context.ts';
+import type { Rollout } from '../rollouts/rollout.ts';
+import type { RolloutStore } from '../rollouts/rollout-store.ts';
 
 export interface ContentResultsOptions
   extends Pick<RolloutSite, 'records' | 'ownRecord' | 'isGone' | 'revision'> {

@@ -1,14 +1,14 @@
 // Defines the dependencies of changes.
 
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import type { NodeSelector } from '../../monitoring/selection/selector.js';
-import type { Planner } from '../plan/planner.js';
-import type { Publisher } from '../revisions/publisher.js';
-import type { RevisionStore } from '../revisions/revision-store.js';
-import type { RolloutContext, RolloutSite } from '../rollouts/context.js';
-import type { Rollouts } from '../rollouts/rollouts.js';
-import type { ChangeStore } from './change-store.js';
-import type { ContentResults } from './content-results.js';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import type { NodeSelector } from '../../monitoring/selection/selector.ts';
+import type { Planner } from '../plan/planner.ts';
+import type { Publisher } from '../revisions/publisher.ts';
+import type { RevisionStore } from '../revisions/revision-store.ts';
+import type { RolloutContext, RolloutSite } from '../rollouts/context.ts';
+import type { Rollouts } from '../rollouts/rollouts.ts';
+import type { ChangeStore } from './change-store.ts';
+import type { ContentResults } from './content-results.ts';
 
 export interface ChangeContext extends Pick<RolloutContext, 'membership' | 'signal' | 'log'> {
   readonly store: ChangeStore;

@@ -1,8 +1,8 @@
 // Locates a change in the history of publications, and lists the changes that an undo withdraws.
 
-import { changeIdOf, type Publication } from '../revisions/revision-store.js';
-import type { StoredScope } from './change.js';
-import type { ChangeHistory, ListedChange } from './change-history.js';
+import { changeIdOf, type Publication } from '../revisions/revision-store.ts';
+import type { StoredScope } from './change.ts';
+import type { ChangeHistory, ListedChange } from './change-history.ts';
 
 export interface Withdrawal {
   /** Newest first. */

@@ -5,18 +5,18 @@
 // review of `--profile web` shows web-1. web-2 then boots with the old revision, and a new fact outdates web-3. The change
 // updates web-1 and web-2, and reports web-3 as unreviewed.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { quote } from '../../../../shared/text.js';
-import { columnName, columnProblem, type DataTable } from '../../content/profiles/data-table.js';
-import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.js';
-import { isPlanned, parseFingerprint } from '../../model/fingerprint.js';
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
-import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
-import { rowMatcherOf } from '../../monitoring/selection/row-matcher.js';
-import { type NodeSelector, SelectionError } from '../../monitoring/selection/selector.js';
-import type { NodePlan } from '../plan/verdict.js';
-import type { StoredScope } from './change.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { quote } from '../../../../shared/text.ts';
+import { columnName, columnProblem, type DataTable } from '../../content/profiles/data-table.ts';
+import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.ts';
+import { isPlanned, parseFingerprint } from '../../model/fingerprint.ts';
+import { isOpen, type NodeRecord } from '../../model/node-record.ts';
+import { needsDiagnosis } from '../../monitoring/selection/own-nodes.ts';
+import { rowMatcherOf } from '../../monitoring/selection/row-matcher.ts';
+import { type NodeSelector, SelectionError } from '../../monitoring/selection/selector.ts';
+import type { NodePlan } from '../plan/verdict.ts';
+import type { StoredScope } from './change.ts';
 
 export interface ScopeOptions extends Omit<StoredScope, 'namePages' | 'skippedPages' | 'arrivals'> {
   readonly skipped?: ReadonlySet<string> | undefined;

@@ -1,16 +1,16 @@
 // Selects the nodes of a change whose revision is current, and describes their rollout.
 
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { nodesAtOnce } from '../../../../shared/model/rollout-limits.js';
-import { ControlError } from '../../model/control-error.js';
-import { asEstimate, formatFingerprint } from '../../model/fingerprint.js';
-import { changedPaths } from '../../model/update-changes.js';
-import { affectedRollouts } from '../revisions/affected-rollouts.js';
-import type { RolloutRequest } from '../rollouts/rollouts.js';
-import { addLeftOut, type Change, excerptOf, noneLeftOut } from './change.js';
-import { planPages } from './change-plan.js';
-import type { ChangeContext } from './context.js';
-import { Scope } from './scope.js';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { nodesAtOnce } from '../../../../shared/model/rollout-limits.ts';
+import { ControlError } from '../../model/control-error.ts';
+import { asEstimate, formatFingerprint } from '../../model/fingerprint.ts';
+import { changedPaths } from '../../model/update-changes.ts';
+import { affectedRollouts } from '../revisions/affected-rollouts.ts';
+import type { RolloutRequest } from '../rollouts/rollouts.ts';
+import { addLeftOut, type Change, excerptOf, noneLeftOut } from './change.ts';
+import { planPages } from './change-plan.ts';
+import type { ChangeContext } from './context.ts';
+import { Scope } from './scope.ts';
 
 export interface Selection extends Pick<Change, 'paths' | 'leftOut' | 'outOfScope' | 'plannedRevision'> {
   /** Undefined if no node needs an update. */

@@ -1,17 +1,17 @@
 // Checks a change's guards, stores it, and publishes its revision.
 
-import { count } from '../../../../shared/text.js';
-import type { Bundle } from '../../content/profiles/bundle.js';
-import { ControlError } from '../../model/control-error.js';
-import { needsDiagnosis } from '../../monitoring/selection/own-nodes.js';
-import { DamagedRevisionError } from '../revisions/archive.js';
-import type { Candidate } from '../revisions/candidate.js';
-import { revisionChanged } from '../revisions/publisher.js';
-import { changeIdOf, type History } from '../revisions/revision-store.js';
-import { type Change, type ChangeOptions, type EarlierFailures, excerptOf } from './change.js';
-import { planPages } from './change-plan.js';
-import type { ChangeContext } from './context.js';
-import { type Reviewed, Scope, type ScopeOptions } from './scope.js';
+import { count } from '../../../../shared/text.ts';
+import type { Bundle } from '../../content/profiles/bundle.ts';
+import { ControlError } from '../../model/control-error.ts';
+import { needsDiagnosis } from '../../monitoring/selection/own-nodes.ts';
+import { DamagedRevisionError } from '../revisions/archive.ts';
+import type { Candidate } from '../revisions/candidate.ts';
+import { revisionChanged } from '../revisions/publisher.ts';
+import { changeIdOf, type History } from '../revisions/revision-store.ts';
+import { type Change, type ChangeOptions, type EarlierFailures, excerptOf } from './change.ts';
+import { planPages } from './change-plan.ts';
+import type { ChangeContext } from './context.ts';
+import { type Reviewed, Scope, type ScopeOptions } from './scope.ts';
 
 export interface ChangeRequest extends Pick<Change, 'id' | 'by' | 'commit' | 'title' | 'author' | 'undo'> {
   readonly candidate: Candidate;

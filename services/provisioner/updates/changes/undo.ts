@@ -10,18 +10,18 @@
 // is published.
 
 import { LRUCache } from 'lru-cache';
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { currentFallback } from '../../model/agent-upgrade.js';
-import { workingRevision } from '../../model/content-failure.js';
-import { type Fingerprint, withoutSecret } from '../../model/fingerprint.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Verdict } from '../plan/verdict.js';
-import { changeIdOf, type Publication } from '../revisions/revision-store.js';
-import { type ChangeHistory, findChange, type ListedChange } from './change-history.js';
-import { type FailedNode, profileWithFailure } from './content-results.js';
-import type { ChangeContext } from './context.js';
-import { publicationsBefore } from './publications.js';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { currentFallback } from '../../model/agent-upgrade.ts';
+import { workingRevision } from '../../model/content-failure.ts';
+import { type Fingerprint, withoutSecret } from '../../model/fingerprint.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Verdict } from '../plan/verdict.ts';
+import { changeIdOf, type Publication } from '../revisions/revision-store.ts';
+import { type ChangeHistory, findChange, type ListedChange } from './change-history.ts';
+import { type FailedNode, profileWithFailure } from './content-results.ts';
+import type { ChangeContext } from './context.ts';
+import { publicationsBefore } from './publications.ts';
 
 export interface FoundUndo {
   readonly target: Publication;

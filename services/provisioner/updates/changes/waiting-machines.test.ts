@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Rollout } from '../rollouts/rollout.js';
-import type { Change, Machines } from './change.js';
-import { machineStop, WaitingMachines } from './waiting-machines.js';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Rollout } from '../rollouts/rollout.ts';
+import type { Change, Machines } from './change.ts';
+import { machineStop, WaitingMachines } from './waiting-machines.ts';
 
 const waitMs = 600_000;
 const revision = 'bbbbbbbbbbbbbbbb';

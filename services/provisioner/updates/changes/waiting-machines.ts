@@ -5,14 +5,14 @@
 // whose hook then fails. The change has failed, although it has updated no node. If web-1 was failing before the change, the
 // change has still failed, but the machine may be at fault. That failure therefore stops no rollout, and starts no undo.
 
-import { findCause, provesFailure } from '../../../../shared/model/causes.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { count } from '../../../../shared/text.js';
-import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
-import type { RolloutSite } from '../rollouts/context.js';
-import type { Rollout, Stop } from '../rollouts/rollout.js';
-import { isUntried, needsFirstNode } from '../rollouts/slots.js';
-import type { Change, EarlierFailures, Machines } from './change.js';
+import { findCause, provesFailure } from '../../../../shared/model/causes.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { count } from '../../../../shared/text.ts';
+import { lastFinishedRun, type NodeRecord } from '../../model/node-record.ts';
+import type { RolloutSite } from '../rollouts/context.ts';
+import type { Rollout, Stop } from '../rollouts/rollout.ts';
+import { isUntried, needsFirstNode } from '../rollouts/slots.ts';
+import type { Change, EarlierFailures, Machines } from './change.ts';
 
 /** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
 type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { Delivery } from '../../model/delivery.js';
-import { DeliveredSecrets } from './delivered-secrets.js';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { Delivery } from '../../model/delivery.ts';
+import { DeliveredSecrets } from './delivered-secrets.ts';
 
 const key = new Secret('key');
 const identity = 'web-1' as Identity;

@@ -4,14 +4,14 @@
 // delivered ones if they give that digest. This process also caches the values that it has sent, which covers a rotation.
 
 import { LRUCache } from 'lru-cache';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { NamedSecret } from '../../../../shared/model/node-files.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import { valueFor } from '../../content/profiles/secret-values.js';
-import type { Delivery, RecalledSecrets } from '../../model/delivery.js';
-import { keyedDigest } from './digests.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { NamedSecret } from '../../../../shared/model/node-files.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import { valueFor } from '../../content/profiles/secret-values.ts';
+import type { Delivery, RecalledSecrets } from '../../model/delivery.ts';
+import { keyedDigest } from './digests.ts';
 
 export type SiteValues = Pick<ProfileSet, 'revision' | 'secrets'>;
 

@@ -1,29 +1,29 @@
 // Keeps each node's recent deliveries in the keyed store, and deletes those of nodes whose records were pruned.
 
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { collectivesOf } from '../../content/tokens/server-claims.js';
-import type { NodeKeysMode } from '../../model/binding.js';
-import { type Deliveries, type Delivery, hasKnownFiles, type RecalledSecrets } from '../../model/delivery.js';
-import { matchRecord } from '../../model/delivery-match.js';
-import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.js';
-import type { Inventory } from '../../model/inventory.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import type { NodeRecordStore } from '../../state/store/node-record-store.js';
-import { Space } from '../../state/store/space.js';
-import { DeliveredSecrets, type SiteValues } from './delivered-secrets.js';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import { collectivesOf } from '../../content/tokens/server-claims.ts';
+import type { NodeKeysMode } from '../../model/binding.ts';
+import { type Deliveries, type Delivery, hasKnownFiles, type RecalledSecrets } from '../../model/delivery.ts';
+import { matchRecord } from '../../model/delivery-match.ts';
+import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.ts';
+import type { Inventory } from '../../model/inventory.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import type { NodeRecordStore } from '../../state/store/node-record-store.ts';
+import { Space } from '../../state/store/space.ts';
+import { DeliveredSecrets, type SiteValues } from './delivered-secrets.ts';
 import {
   type DeliveryEntry,
   decodeEntry,
   deliveryEntrySchema,
   emptyEntry,
   encodeEntry,
-} from './delivery-entry.js';
-import { storedDigestKey } from './digest-key.js';
-import { digestsOf, keyedDigest } from './digests.js';
-import { packInput, unpackInput } from './stored-input.js';
+} from './delivery-entry.ts';
+import { storedDigestKey } from './digest-key.ts';
+import { digestsOf, keyedDigest } from './digests.ts';
+import { packInput, unpackInput } from './stored-input.ts';
 
 export interface StoredDeliveriesOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly config: {

@@ -1,10 +1,10 @@
 // The stored form of one node's deliveries. Identical inputs and digests are stored once.
 
 import * as z from 'zod';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { credentialKinds, credentialStates } from '../../../../shared/model/installation.js';
-import type { Delivery } from '../../model/delivery.js';
-import { maxValueBytes } from '../../state/store/keyed-rows.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { credentialKinds, credentialStates } from '../../../../shared/model/installation.ts';
+import type { Delivery } from '../../model/delivery.ts';
+import { maxValueBytes } from '../../state/store/keyed-rows.ts';
 
 const text = z.string();
 const texts = z.array(text);

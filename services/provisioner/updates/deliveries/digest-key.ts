@@ -2,12 +2,12 @@
 
 import { randomBytes } from 'node:crypto';
 import * as z from 'zod';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, siteEntry } from '../../state/store/space.js';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, siteEntry } from '../../state/store/space.ts';
 
 const minKeyLength = 32;
 

@@ -1,10 +1,10 @@
 // Computes the keyed digest of each part of a configuration.
 
 import { createHmac } from 'node:crypto';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { collectivesOf, minAbsoluteExp } from '../../content/tokens/server-claims.js';
-import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
-import type { Delivery } from '../../model/delivery.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { collectivesOf, minAbsoluteExp } from '../../content/tokens/server-claims.ts';
+import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.ts';
+import type { Delivery } from '../../model/delivery.ts';
 import {
   isManagedPart,
   kindOfPart,
@@ -12,8 +12,8 @@ import {
   partNameOf,
   partNames,
   tooManyFiles,
-} from '../../model/delivery.js';
-import type { HelperReply } from '../../model/helper.js';
+} from '../../model/delivery.ts';
+import type { HelperReply } from '../../model/helper.ts';
 
 /** A path, its attributes as JSON data, and its content. */
 type Part = readonly [path: string, attributes: unknown, content?: Buffer | string];

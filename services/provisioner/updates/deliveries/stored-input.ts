@@ -2,10 +2,10 @@
 
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
-import { architectures } from '../../../../shared/agent/state/managed-settings.js';
-import { fileRulesSchema } from '../../../../shared/model/file-rules.js';
-import type { HelperInput } from '../../model/helper.js';
-import type { NodeRecord } from '../../model/node-record.js';
+import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
+import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
+import type { HelperInput } from '../../model/helper.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
 
 // Bounds the time for which compression blocks the event loop.
 /** A node's stored input, before compression. @limit rollouts It is not stored, and plans list the node as unknown. */

@@ -4,9 +4,9 @@ import { setImmediate } from 'node:timers/promises';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { identity } from '../../../../test/support/node-events.js';
-import { inputFor } from '../../../../test/support/plans.js';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { identity } from '../../../../test/support/node-events.ts';
+import { inputFor } from '../../../../test/support/plans.ts';
 import {
   rowCells,
   rowColumns,
@@ -14,7 +14,7 @@ import {
   rowNames,
   rowTemplate,
   rowVars,
-} from '../../../../test/support/row-templates.js';
+} from '../../../../test/support/row-templates.ts';
 
 const name = fc.constantFrom(...rowNames);
 const role = fc.constantFrom('web', 'db');

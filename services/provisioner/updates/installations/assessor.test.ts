@@ -1,9 +1,9 @@
 import { setImmediate } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { stringify } from 'yaml';
-import { sleep } from '../../../../shared/async/clock.js';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { maxReloadWaitMs } from '../../content/profiles/profile-source.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { maxReloadWaitMs } from '../../content/profiles/profile-source.ts';
 
 const names = ['db1', 'lb1', 'web1', 'web2'];
 const profileOf = (role: string) => ({

@@ -8,19 +8,19 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.js';
-import type { ProvisioningEvent } from '../../model/event.js';
-import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import { storableText } from '../../state/records/storable-text.js';
-import type { Basis, BasisSource } from '../plan/basis.js';
-import type { Evaluator } from '../plan/evaluator.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.ts';
+import type { ProvisioningEvent } from '../../model/event.ts';
+import { type Assessment, isUpToDate, type NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import { storableText } from '../../state/records/storable-text.ts';
+import type { Basis, BasisSource } from '../plan/basis.ts';
+import type { Evaluator } from '../plan/evaluator.ts';
 
 export interface AssessorOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update' | 'annotate' | 'all' | 'size'>;

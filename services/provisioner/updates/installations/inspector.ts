@@ -1,17 +1,17 @@
 // Fetches a configured node's facts and installation outside any run, and stores the facts for plans.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import type { Installation } from '../../../../shared/model/installation.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { isTransient } from '../../cycle/run/retry/retry-policy.js';
-import { Session } from '../../cycle/run/session.js';
-import { supportOf } from '../../model/helper.js';
-import { type Dial, NodeCallError } from '../../model/node-agent.js';
-import type { SightedNode } from '../../model/node-event.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { StoredDeliveries } from '../deliveries/deliveries.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import type { Installation } from '../../../../shared/model/installation.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import { isTransient } from '../../cycle/run/retry/retry-policy.ts';
+import { Session } from '../../cycle/run/session.ts';
+import { supportOf } from '../../model/helper.ts';
+import { type Dial, NodeCallError } from '../../model/node-agent.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { StoredDeliveries } from '../deliveries/deliveries.ts';
 
 export interface InspectorOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly dial: Dial;

@@ -1,13 +1,13 @@
 // Makes a node's record follow the installation that the node reports, whether that is newer, older or unknown.
 
-import { sleep } from '../../../../shared/async/clock.js';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { CheckIn } from '../../../../shared/model/check-in.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { withAgentState } from '../../model/agent-upgrade.js';
-import type { Deliveries, Delivery } from '../../model/delivery.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { CheckIn } from '../../../../shared/model/check-in.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import { withAgentState } from '../../model/agent-upgrade.ts';
+import type { Deliveries, Delivery } from '../../model/delivery.ts';
 import {
   type DeliveryMatch,
   installedCertificates,
@@ -15,15 +15,15 @@ import {
   type NodeReport,
   reportedFiles,
   supersededIds,
-} from '../../model/delivery-match.js';
-import type { SightedNode } from '../../model/node-event.js';
-import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.js';
-import { logMarkOf } from '../../model/restored.js';
-import type { Runtime } from '../../model/runtime.js';
-import { installed } from '../../state/records/apply-installation.js';
-import type { NodeRecords } from '../../state/records/node-records.js';
-import type { Assessor } from './assessor.js';
-import type { Inspector } from './inspector.js';
+} from '../../model/delivery-match.ts';
+import type { SightedNode } from '../../model/node-event.ts';
+import { installedRun, isOpen, lastDeliveredRun, type NodeRecord } from '../../model/node-record.ts';
+import { logMarkOf } from '../../model/restored.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { installed } from '../../state/records/apply-installation.ts';
+import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { Assessor } from './assessor.ts';
+import type { Inspector } from './inspector.ts';
 
 export interface TrackerOptions extends Pick<Runtime, 'clock' | 'log' | 'events' | 'signal'> {
   readonly records: Pick<NodeRecords, 'get' | 'update'>;

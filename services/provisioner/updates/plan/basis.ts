@@ -1,17 +1,17 @@
 // Digests the inputs of an assessment, so that a stored one can be validated without evaluating the node.
 
 import { hash } from 'node:crypto';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { hostCoveredBy, type Issuer } from '../../content/certificates/issuer.js';
-import { ProfileDigests, type UsedParts } from '../../content/profiles/node-digest.js';
-import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.js';
-import { allRows } from '../../content/profiles/rows.js';
-import { currentFallback } from '../../model/agent-upgrade.js';
-import type { Binding } from '../../model/binding.js';
-import { lastFailedUpdate } from '../../model/failed-update.js';
-import type { AssessedInputs, NodeRecord } from '../../model/node-record.js';
-import type { Authorities } from '../../model/update-changes.js';
-import type { StoredDeliveries } from '../deliveries/deliveries.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { hostCoveredBy, type Issuer } from '../../content/certificates/issuer.ts';
+import { ProfileDigests, type UsedParts } from '../../content/profiles/node-digest.ts';
+import type { ProfileReads, ProfileSet } from '../../content/profiles/profile-set.ts';
+import { allRows } from '../../content/profiles/rows.ts';
+import { currentFallback } from '../../model/agent-upgrade.ts';
+import type { Binding } from '../../model/binding.ts';
+import { lastFailedUpdate } from '../../model/failed-update.ts';
+import type { AssessedInputs, NodeRecord } from '../../model/node-record.ts';
+import type { Authorities } from '../../model/update-changes.ts';
+import type { StoredDeliveries } from '../deliveries/deliveries.ts';
 
 export interface BasisOptions {
   /** Returns the release and the settings that affect assessments, as JSON data. All members must have the same. */

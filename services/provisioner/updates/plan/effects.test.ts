@@ -1,12 +1,12 @@
 import { expect, test } from 'vitest';
-import { type FileRules, fileId, fileRulesSchema } from '../../../../shared/model/file-rules.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import type { Installation } from '../../../../shared/model/installation.js';
-import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
-import { encodeInput } from '../../content/helper/input.js';
-import { parseReply } from '../../content/helper/reply.js';
-import { matchDeliveries } from '../../model/delivery-match.js';
-import { effectsOf, type PlannedUpdate, refusedPaths } from './effects.js';
+import { type FileRules, fileId, fileRulesSchema } from '../../../../shared/model/file-rules.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import type { Installation } from '../../../../shared/model/installation.ts';
+import { inputFor, memoryDeliveries } from '../../../../test/support/plans.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import { matchDeliveries } from '../../model/delivery-match.ts';
+import { effectsOf, type PlannedUpdate, refusedPaths } from './effects.ts';
 
 const rules: FileRules = {
   configDir: '/etc/node',

@@ -10,24 +10,24 @@ import {
   seedFile,
   serverTokenFile,
   sslFolder,
-} from '../../../../shared/agent/state/layout.js';
-import { type ManagedSettings, servicePaths } from '../../../../shared/agent/state/managed-settings.js';
+} from '../../../../shared/agent/state/layout.ts';
+import { type ManagedSettings, servicePaths } from '../../../../shared/agent/state/managed-settings.ts';
 import {
   type AttributeName,
   attributeNames,
   type EarlierAttribute,
   resetRule,
-} from '../../../../shared/model/attribute-resets.js';
-import { type FileRules, fileId, isWithin, lacksUndo } from '../../../../shared/model/file-rules.js';
-import { credentialId, type Installation } from '../../../../shared/model/installation.js';
-import type { NodeDirectory } from '../../../../shared/model/node-files.js';
-import { plannedFiles } from '../../model/certificate-files.js';
-import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.js';
-import { kindOfPart, managedPartName, partNameOf, partNames, tooManyFiles } from '../../model/delivery.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import { keptCertificates, type UpdateContext } from '../../model/update-changes.js';
-import { pathsOf } from '../deliveries/digests.js';
+} from '../../../../shared/model/attribute-resets.ts';
+import { type FileRules, fileId, isWithin, lacksUndo } from '../../../../shared/model/file-rules.ts';
+import { credentialId, type Installation } from '../../../../shared/model/installation.ts';
+import type { NodeDirectory } from '../../../../shared/model/node-files.ts';
+import { plannedFiles } from '../../model/certificate-files.ts';
+import { tlsIdOf, tlsRequestsOf } from '../../model/certificate-request.ts';
+import { kindOfPart, managedPartName, partNameOf, partNames, tooManyFiles } from '../../model/delivery.ts';
+import type { DeliveryMatch } from '../../model/delivery-match.ts';
+import type { HelperInput, HelperReply } from '../../model/helper.ts';
+import { keptCertificates, type UpdateContext } from '../../model/update-changes.ts';
+import { pathsOf } from '../deliveries/digests.ts';
 
 type Fate = 'deleted' | 'restored' | 'leftInPlace' | 'undetermined';
 

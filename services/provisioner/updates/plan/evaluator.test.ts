@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import type { RunId } from '../../../../shared/model/identity.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { inputFor, memoryDeliveries } from '../../../../test/support/plans.js';
-import { parseReply } from '../../content/helper/reply.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { Evaluator } from './evaluator.js';
-import type { Verdict } from './verdict.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { inputFor, memoryDeliveries } from '../../../../test/support/plans.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { Evaluator } from './evaluator.ts';
+import type { Verdict } from './verdict.ts';
 
 const firstRun = 'run1' as RunId;
 const secondRun = 'run2' as RunId;

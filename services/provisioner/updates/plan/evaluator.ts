@@ -2,21 +2,21 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import type { HelperDryRunner } from '../../content/helper/dry-run.js';
-import { encodeInput } from '../../content/helper/input.js';
-import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
-import { type ProfileReads, RenderError } from '../../content/profiles/profile-set.js';
-import type { ProfilesStatus } from '../../content/profiles/profile-source.js';
-import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
-import { deferralOf } from '../../cycle/run/decision.js';
-import type { Enrolment } from '../../cycle/run/run-context.js';
-import { readBinding } from '../../identity/bindings/bindings.js';
-import type { Binding } from '../../model/binding.js';
-import { type Delivery, hasKnownFiles } from '../../model/delivery.js';
-import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { CredentialId, CredentialKind } from '../../../../shared/model/installation.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import type { HelperDryRunner } from '../../content/helper/dry-run.ts';
+import { encodeInput } from '../../content/helper/input.ts';
+import type { ProfileHelper } from '../../content/profiles/profile-helper.ts';
+import { type ProfileReads, RenderError } from '../../content/profiles/profile-set.ts';
+import type { ProfilesStatus } from '../../content/profiles/profile-source.ts';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
+import { deferralOf } from '../../cycle/run/decision.ts';
+import type { Enrolment } from '../../cycle/run/run-context.ts';
+import { readBinding } from '../../identity/bindings/bindings.ts';
+import type { Binding } from '../../model/binding.ts';
+import { type Delivery, hasKnownFiles } from '../../model/delivery.ts';
+import { type DeliveryMatch, matchRecord, reportedFiles } from '../../model/delivery-match.ts';
 import {
   type Fingerprint,
   failedDryRun,
@@ -26,13 +26,13 @@ import {
   noContent,
   unknownHelperContent,
   withoutSecret,
-} from '../../model/fingerprint.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import type { JoinPolicy } from '../../model/join.js';
-import { type Assessment, installedRun, type NodeRecord } from '../../model/node-record.js';
-import { ProfileError } from '../../model/profile.js';
-import { profileLoss, removedCertificates } from '../../model/removals.js';
-import type { TpmPolicy } from '../../model/tpm.js';
+} from '../../model/fingerprint.ts';
+import type { HelperInput, HelperReply } from '../../model/helper.ts';
+import type { JoinPolicy } from '../../model/join.ts';
+import { type Assessment, installedRun, type NodeRecord } from '../../model/node-record.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { profileLoss, removedCertificates } from '../../model/removals.ts';
+import type { TpmPolicy } from '../../model/tpm.ts';
 import {
   type Authorities,
   changedPaths,
@@ -40,13 +40,13 @@ import {
   hasOtherAuthority,
   replacedName,
   type UpdateContext,
-} from '../../model/update-changes.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import type { StoredDeliveries } from '../deliveries/deliveries.js';
-import { unpackInput } from '../deliveries/stored-input.js';
-import { effectsOf, refusedPaths } from './effects.js';
-import { type PredictionContext, predictFailure } from './predict-failure.js';
-import { assessmentOf, supersededUpdate, uncertainVerdict, unknown, type Verdict } from './verdict.js';
+} from '../../model/update-changes.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import type { StoredDeliveries } from '../deliveries/deliveries.ts';
+import { unpackInput } from '../deliveries/stored-input.ts';
+import { effectsOf, refusedPaths } from './effects.ts';
+import { type PredictionContext, predictFailure } from './predict-failure.ts';
+import { assessmentOf, supersededUpdate, uncertainVerdict, unknown, type Verdict } from './verdict.ts';
 
 /** The settings and dependencies of an {@link Evaluator}. */
 export interface EvaluatorOptions {

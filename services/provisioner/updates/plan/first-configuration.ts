@@ -1,17 +1,17 @@
 // Predicts what the profiles would give a machine that has not confirmed a configuration.
 
 import { isDeepStrictEqual } from 'node:util';
-import { findCause, provesFailure } from '../../../../shared/model/causes.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Delivery } from '../../model/delivery.js';
-import { fingerprintOf } from '../../model/fingerprint.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import { isWithin } from '../../model/node-past.js';
-import { lastFinishedRun, type NodeRecord } from '../../model/node-record.js';
-import { ProfileError } from '../../model/profile.js';
-import { unpackInput } from '../deliveries/stored-input.js';
-import type { EvaluatorOptions } from './evaluator.js';
-import { type Stage, unknown, type Verdict } from './verdict.js';
+import { findCause, provesFailure } from '../../../../shared/model/causes.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Delivery } from '../../model/delivery.ts';
+import { fingerprintOf } from '../../model/fingerprint.ts';
+import type { HelperInput, HelperReply } from '../../model/helper.ts';
+import { isWithin } from '../../model/node-past.ts';
+import { lastFinishedRun, type NodeRecord } from '../../model/node-record.ts';
+import { ProfileError } from '../../model/profile.ts';
+import { unpackInput } from '../deliveries/stored-input.ts';
+import type { EvaluatorOptions } from './evaluator.ts';
+import { type Stage, unknown, type Verdict } from './verdict.ts';
 
 export interface FirstConfigurationOptions extends Pick<EvaluatorOptions, 'deliveries' | 'helper'> {
   /** Returns the input of a machine's last run on this member, if it is still cached. */

@@ -1,9 +1,9 @@
 // Distinguishes an edit of the helper from a reply that never equals its dry run.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import { type Comparison, comparePlans, type Fingerprint } from '../../model/fingerprint.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Evaluator } from './evaluator.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
+import { type Comparison, comparePlans, type Fingerprint } from '../../model/fingerprint.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Evaluator } from './evaluator.ts';
 
 /** Long enough for a timestamp to change. */
 const repeatAfterMs = 1_000;

@@ -1,23 +1,23 @@
 // Computes the pages of a plan, and this member's share of another member's page.
 
 import { setImmediate } from 'node:timers/promises';
-import { type Clock, raceAbort } from '../../../../shared/async/clock.js';
-import { provesFailure } from '../../../../shared/model/causes.js';
+import { type Clock, raceAbort } from '../../../../shared/async/clock.ts';
+import { provesFailure } from '../../../../shared/model/causes.ts';
 import {
   maxReloadWaitMs,
   type ProfileSource,
   type ProfilesStatus,
-} from '../../content/profiles/profile-source.js';
-import type { NodeKeysMode } from '../../model/binding.js';
-import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.js';
-import type { NodeSelection } from '../../model/node-selection.js';
-import { isNotSeenSinceRestore } from '../../model/restored.js';
-import { hasServiceFinding } from '../../model/service-problems.js';
-import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.js';
-import type { Completeness, NodeSelector } from '../../monitoring/selection/selector.js';
-import type { Basis, BasisSource } from './basis.js';
-import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.js';
-import { type FirstConfigurationOptions, planFirstConfiguration, stageOf } from './first-configuration.js';
+} from '../../content/profiles/profile-source.ts';
+import type { NodeKeysMode } from '../../model/binding.ts';
+import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.ts';
+import type { NodeSelection } from '../../model/node-selection.ts';
+import { isNotSeenSinceRestore } from '../../model/restored.ts';
+import { hasServiceFinding } from '../../model/service-problems.ts';
+import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.ts';
+import type { Completeness, NodeSelector } from '../../monitoring/selection/selector.ts';
+import type { Basis, BasisSource } from './basis.ts';
+import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.ts';
+import { type FirstConfigurationOptions, planFirstConfiguration, stageOf } from './first-configuration.ts';
 import {
   maxPageBytes,
   type PlanFlags,
@@ -26,7 +26,7 @@ import {
   type Share,
   type ShareRequest,
   sizeOf,
-} from './shares.js';
+} from './shares.ts';
 import {
   briefPlanOf,
   type NodePlan,
@@ -35,7 +35,7 @@ import {
   storedVerdict,
   unknown,
   type Verdict,
-} from './verdict.js';
+} from './verdict.ts';
 
 /** A revision that is not in use. */
 export interface PlannedCandidate {

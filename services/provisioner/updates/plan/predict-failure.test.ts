@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { inputFor } from '../../../../test/support/plans.js';
-import { parseReply } from '../../content/helper/reply.js';
-import { type PredictionContext, predictFailure } from './predict-failure.js';
+import { inputFor } from '../../../../test/support/plans.ts';
+import { parseReply } from '../../content/helper/reply.ts';
+import { type PredictionContext, predictFailure } from './predict-failure.ts';
 
 const context: PredictionContext = {
   features: { jwt: true, ed25519: false, pki: false, upgrades: true },

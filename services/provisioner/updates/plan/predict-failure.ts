@@ -1,20 +1,20 @@
 // Predicts whether an update would end without sending a reply to the node, with the checks that runs use.
 
-import { count } from '../../../../shared/text.js';
-import { newX25519Pair } from '../../../../shared/trust/key-transfer.js';
-import { encodeInput } from '../../content/helper/input.js';
+import { count } from '../../../../shared/text.ts';
+import { newX25519Pair } from '../../../../shared/trust/key-transfer.ts';
+import { encodeInput } from '../../content/helper/input.ts';
 import {
   type DecisionContext,
   decideUpgrade,
   deferralOf,
   refusalOf,
   whyNotUpdatable,
-} from '../../cycle/run/decision.js';
-import type { RunFeatures } from '../../cycle/run/run-context.js';
-import { encryptFor } from '../../cycle/run/steps/make-credentials.js';
-import type { HelperInput, HelperReply } from '../../model/helper.js';
-import { readInput } from '../../operator/dry-run/input.js';
-import { predictOutcome } from '../../operator/dry-run/predict-outcome.js';
+} from '../../cycle/run/decision.ts';
+import type { RunFeatures } from '../../cycle/run/run-context.ts';
+import { encryptFor } from '../../cycle/run/steps/make-credentials.ts';
+import type { HelperInput, HelperReply } from '../../model/helper.ts';
+import { readInput } from '../../operator/dry-run/input.ts';
+import { predictOutcome } from '../../operator/dry-run/predict-outcome.ts';
 
 export interface PredictedFailure {
   readonly result: 'FAILED' | 'REFUSED' | 'DEFERRED';

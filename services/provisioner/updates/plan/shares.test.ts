@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { oneProfile } from '../../../../test/support/profiles.js';
-import { Planner } from './planner.js';
-import type { PlanPeers, Share } from './shares.js';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { oneProfile } from '../../../../test/support/profiles.ts';
+import { Planner } from './planner.ts';
+import type { PlanPeers, Share } from './shares.ts';
 
 const setWith = (content: string) =>
   setOf({ 'profiles.yaml': oneProfile(`files: [{ path: f, content: ${content} }]`) });

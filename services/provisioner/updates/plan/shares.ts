@@ -1,9 +1,9 @@
 // Divides the nodes of a plan's page among their owners, and merges the results.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { NodePlan } from './verdict.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { NodePlan } from './verdict.ts';
 
 export interface PlanFlags {
   readonly allowRemoval?: boolean | undefined;

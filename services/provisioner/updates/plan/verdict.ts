@@ -1,23 +1,23 @@
 // Defines the result of planning one node, and derives from it the node's assessment and its entry in a plan.
 
 import { isDeepStrictEqual } from 'node:util';
-import { type Advice, renderAdvice } from '../../../../shared/model/advice.js';
-import { causes, findCause } from '../../../../shared/model/causes.js';
-import type { Identity, RunId } from '../../../../shared/model/identity.js';
-import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.js';
-import { currentFallback } from '../../model/agent-upgrade.js';
-import { contentFailureOf } from '../../model/content-failure.js';
-import { configurationIdOf, type Delivery } from '../../model/delivery.js';
-import { reportedFiles } from '../../model/delivery-match.js';
+import { type Advice, renderAdvice } from '../../../../shared/model/advice.ts';
+import { causes, findCause } from '../../../../shared/model/causes.ts';
+import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import { type LeftOutReason, whyLeftOut } from '../../../../shared/model/plan-selection.ts';
+import { currentFallback } from '../../model/agent-upgrade.ts';
+import { contentFailureOf } from '../../model/content-failure.ts';
+import { configurationIdOf, type Delivery } from '../../model/delivery.ts';
+import { reportedFiles } from '../../model/delivery-match.ts';
 import {
   hasUncertainFiles,
   lastFailedUpdate,
   unansweredUpdate,
   uncertainFilesMessage,
-} from '../../model/failed-update.js';
-import type { Finding } from '../../model/finding.js';
-import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.js';
-import { conditionOf, runningClone } from '../../model/node-condition.js';
+} from '../../model/failed-update.ts';
+import type { Finding } from '../../model/finding.ts';
+import { type Fingerprint, isPlanned, parseFingerprint } from '../../model/fingerprint.ts';
+import { conditionOf, runningClone } from '../../model/node-condition.ts';
 import {
   type Assessment,
   installedRun,
@@ -25,20 +25,20 @@ import {
   isUpToDate,
   type NodeRecord,
   type RecordedUpdate,
-} from '../../model/node-record.js';
-import { hasUnknownContent } from '../../model/unknown-content.js';
+} from '../../model/node-record.ts';
+import { hasUnknownContent } from '../../model/unknown-content.ts';
 import {
   type Authorities,
   changedPaths,
   hasOtherAuthority,
   type PathChanges,
-} from '../../model/update-changes.js';
-import { circumstancesOf, plannedCause } from '../../monitoring/diagnosis/circumstances.js';
-import type { Diagnose } from '../../monitoring/diagnosis/diagnose.js';
-import { rules } from '../../monitoring/diagnosis/rules.js';
-import type { SiteTraits } from '../../monitoring/diagnosis/subject.js';
-import type { Effects } from './effects.js';
-import type { PredictedFailure } from './predict-failure.js';
+} from '../../model/update-changes.ts';
+import { circumstancesOf, plannedCause } from '../../monitoring/diagnosis/circumstances.ts';
+import type { Diagnose } from '../../monitoring/diagnosis/diagnose.ts';
+import { rules } from '../../monitoring/diagnosis/rules.ts';
+import type { SiteTraits } from '../../monitoring/diagnosis/subject.ts';
+import type { Effects } from './effects.ts';
+import type { PredictedFailure } from './predict-failure.ts';
 
 /** The predicted result of one node's update. */
 export type Verdict = Partial<PathChanges> & {

@@ -8,11 +8,11 @@
 // No subset helps a service that needs three certificates together while two other credentials keep failing. The
 // operator must then repair one of those two hooks.
 
-import type { Credential } from '../../../../shared/model/installation.js';
-import { faultOf } from '../../model/node-condition.js';
-import { concernsWholeNode, type RenewalFailure } from '../../model/node-record.js';
-import { lacksApprovedCa } from '../../model/renewal-cause.js';
-import { failureOf, isOnSchedule, isTriggered, type Need, type Situation } from './need.js';
+import type { Credential } from '../../../../shared/model/installation.ts';
+import { faultOf } from '../../model/node-condition.ts';
+import { concernsWholeNode, type RenewalFailure } from '../../model/node-record.ts';
+import { lacksApprovedCa } from '../../model/renewal-cause.ts';
+import { failureOf, isOnSchedule, isTriggered, type Need, type Situation } from './need.ts';
 
 export interface Group {
   readonly kind: 'REQUEST' | 'ROTATION' | 'SCHEDULE' | 'REPAIR' | 'RETRY';

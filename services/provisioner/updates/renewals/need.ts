@@ -1,12 +1,12 @@
 // The first step of choosing a renewal: finds the credentials that need one.
 
-import type { CheckIn } from '../../../../shared/model/check-in.js';
-import type { Credential } from '../../../../shared/model/installation.js';
-import { isLeftBehind, isUndated } from '../../model/compat/older-agents.js';
-import { faultOf, isRenewable, renewalFailureOf } from '../../model/node-condition.js';
-import type { NodeRecord, RenewalFailure } from '../../model/node-record.js';
-import { lacksApprovedCa, overdueShare, type RenewalFacts, shareUsed } from '../../model/renewal-cause.js';
-import { currentWait, recordedWait } from '../../model/waiting-renewals.js';
+import type { CheckIn } from '../../../../shared/model/check-in.ts';
+import type { Credential } from '../../../../shared/model/installation.ts';
+import { isLeftBehind, isUndated } from '../../model/compat/older-agents.ts';
+import { faultOf, isRenewable, renewalFailureOf } from '../../model/node-condition.ts';
+import type { NodeRecord, RenewalFailure } from '../../model/node-record.ts';
+import { lacksApprovedCa, overdueShare, type RenewalFacts, shareUsed } from '../../model/renewal-cause.ts';
+import { currentWait, recordedWait } from '../../model/waiting-renewals.ts';
 
 /** The input of every step. */
 export interface Situation extends RenewalFacts {

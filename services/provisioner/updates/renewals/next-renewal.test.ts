@@ -1,14 +1,14 @@
 import { expect, test } from 'vitest';
-import { type Identity, newRunId } from '../../../../shared/model/identity.js';
-import { type Credential, type CredentialId, credentialId } from '../../../../shared/model/installation.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import { guessTerms } from '../../model/compat/older-agents.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { RenewalSite } from '../../model/renewal-cause.js';
-import { applyEvent } from '../../state/records/apply-event.js';
-import type { Situation } from './need.js';
-import { nextRenewal } from './next-renewal.js';
-import { RenewalPacer } from './renewal-pacer.js';
+import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
+import { type Credential, type CredentialId, credentialId } from '../../../../shared/model/installation.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { guessTerms } from '../../model/compat/older-agents.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { RenewalSite } from '../../model/renewal-cause.ts';
+import { applyEvent } from '../../state/records/apply-event.ts';
+import type { Situation } from './need.ts';
+import { nextRenewal } from './next-renewal.ts';
+import { RenewalPacer } from './renewal-pacer.ts';
 
 const [tls, ssh] = ['TLS_CERTIFICATE', 'SSH_HOST_CERTIFICATE'] as const;
 const hourMs = 3_600_000;

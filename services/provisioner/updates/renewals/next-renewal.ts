@@ -1,10 +1,10 @@
 // Selects the next renewal from a record: finds the due credentials, groups them, and chooses a rate limit.
 
-import { type CredentialId, credentialId, earliestExpiry } from '../../../../shared/model/installation.js';
-import { causeOf, type RenewalCause } from '../../model/renewal-cause.js';
-import { chooseGroup } from './grouping.js';
-import { findNeed, type Situation } from './need.js';
-import { type Timing, timingOf } from './timing.js';
+import { type CredentialId, credentialId, earliestExpiry } from '../../../../shared/model/installation.ts';
+import { causeOf, type RenewalCause } from '../../model/renewal-cause.ts';
+import { chooseGroup } from './grouping.ts';
+import { findNeed, type Situation } from './need.ts';
+import { type Timing, timingOf } from './timing.ts';
 
 export interface Renewal {
   readonly credentials: readonly CredentialId[];

@@ -4,9 +4,9 @@
 // backlog after an outage is spread over a quarter of the time that the credentials have left.
 
 import { LRUCache } from 'lru-cache';
-import { TokenBucket } from '../../../../shared/async/token-bucket.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import type { Renewal } from './next-renewal.js';
+import { TokenBucket } from '../../../../shared/async/token-bucket.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Renewal } from './next-renewal.ts';
 
 /** The whole fleet could renew in `drainShare` of the time that its credentials have left. */
 const regular = { burst: 20, drainShare: 1 / 4 };

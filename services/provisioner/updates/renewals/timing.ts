@@ -1,9 +1,9 @@
 // The third step of choosing a renewal: classifies its timing, which selects its rate limit.
 
-import { credentialId, isBroken } from '../../../../shared/model/installation.js';
-import { concernsWholeNode, failedOnNode } from '../../model/node-record.js';
-import type { Group } from './grouping.js';
-import { failureOf, type Situation, wasPostponed } from './need.js';
+import { credentialId, isBroken } from '../../../../shared/model/installation.ts';
+import { concernsWholeNode, failedOnNode } from '../../model/node-record.ts';
+import type { Group } from './grouping.ts';
+import { failureOf, type Situation, wasPostponed } from './need.ts';
 
 export type Timing = 'REQUESTED' | 'ROTATION' | 'RETRY' | 'UNREQUESTED' | 'REPAIR' | 'REPEATED' | 'REGULAR';
 

@@ -1,8 +1,8 @@
 // Finds the running updates whose remaining nodes would receive other content than was planned.
 
-import type { RolloutSite } from '../rollouts/context.js';
-import { checkProfiles } from '../rollouts/planned.js';
-import { type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.js';
+import type { RolloutSite } from '../rollouts/context.ts';
+import { checkProfiles } from '../rollouts/planned.ts';
+import { type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.ts';
 
 /** The IDs of running updates. */
 export interface AffectedRollouts {

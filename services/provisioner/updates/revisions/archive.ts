@@ -3,8 +3,8 @@
 import { promisify } from 'node:util';
 import { gunzip, gzip } from 'node:zlib';
 import * as z from 'zod';
-import { messageOf } from '../../../../shared/errors.js';
-import { type Bundle, bundleLimits } from '../../content/profiles/bundle.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import { type Bundle, bundleLimits } from '../../content/profiles/bundle.ts';
 
 /** The stored files of a revision cannot be read. */
 export class DamagedRevisionError extends Error {

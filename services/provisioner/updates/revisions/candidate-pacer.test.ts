@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { sleep } from '../../../../shared/async/clock.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import type { HelperInput } from '../../model/helper.js';
-import { CandidatePacer } from './candidate-pacer.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import type { HelperInput } from '../../model/helper.ts';
+import { CandidatePacer } from './candidate-pacer.ts';
 
 /** Returns when each of three evaluations began, each for another candidate. */
 async function startTimes(durationMs: number, fails = false): Promise<number[]> {

@@ -1,8 +1,8 @@
 // Limits the share of time that the templates of candidates take, because rendering blocks the event loop.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import type { ProfileHelper } from '../../content/profiles/profile-helper.ts';
 
 type Evaluator = Pick<ProfileHelper, 'askProfiles'>;
 

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest';
-import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.js';
-import { oneProfile } from '../../../../test/support/profiles.js';
-import type { ProfileHelper } from '../../content/profiles/profile-helper.js';
-import { BasisSource } from '../plan/basis.js';
-import { Planner } from '../plan/planner.js';
-import { Candidate, type CandidateSite } from './candidate.js';
+import { assessedSite, setOf } from '../../../../test/support/harnesses/assessment-harness.ts';
+import { oneProfile } from '../../../../test/support/profiles.ts';
+import type { ProfileHelper } from '../../content/profiles/profile-helper.ts';
+import { BasisSource } from '../plan/basis.ts';
+import { Planner } from '../plan/planner.ts';
+import { Candidate, type CandidateSite } from './candidate.ts';
 
 const setWith = (content: string) =>
   setOf({ 'profiles.yaml': oneProfile('secrets: [key]', `files: [{ path: f, content: "${content}" }]`) });

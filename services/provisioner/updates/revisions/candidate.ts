@@ -1,14 +1,14 @@
 // Predicts the effects of a revision that is not current: its plan, the nodes that it breaks and the rollouts that it outdates.
 
-import type { Bundle } from '../../content/profiles/bundle.js';
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import { isUpToDate, type NodeRecord } from '../../model/node-record.js';
-import { changedPaths } from '../../model/update-changes.js';
-import type { PlanEvaluation } from '../plan/evaluator.js';
-import type { PlannedCandidate, Planner } from '../plan/planner.js';
-import type { Verdict } from '../plan/verdict.js';
-import type { RolloutSite } from '../rollouts/context.js';
-import { type AffectedRollouts, affectedRollouts } from './affected-rollouts.js';
+import type { Bundle } from '../../content/profiles/bundle.ts';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import { isUpToDate, type NodeRecord } from '../../model/node-record.ts';
+import { changedPaths } from '../../model/update-changes.ts';
+import type { PlanEvaluation } from '../plan/evaluator.ts';
+import type { PlannedCandidate, Planner } from '../plan/planner.ts';
+import type { Verdict } from '../plan/verdict.ts';
+import type { RolloutSite } from '../rollouts/context.ts';
+import { type AffectedRollouts, affectedRollouts } from './affected-rollouts.ts';
 
 export interface CandidateSite {
   /** Plans with the current revision. */

@@ -1,12 +1,12 @@
 import { describe, expect, it, vi } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { oneProfile } from '../../../../test/support/profiles.js';
-import { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { PublishedOrigin } from './published-origin.js';
-import { RevisionStore } from './revision-store.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { oneProfile } from '../../../../test/support/profiles.ts';
+import { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { PublishedOrigin } from './published-origin.ts';
+import { RevisionStore } from './revision-store.ts';
 
 function open(clock = systemClock) {
   const keyed = new MemoryKeyedStore();

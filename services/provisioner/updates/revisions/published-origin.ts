@@ -1,21 +1,21 @@
 // Follows the current revision and the secrets in the store, as the origin of a member's profiles.
 
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { shortRevision } from '../../../../shared/model/profiles-revision.js';
-import { bundleSizes, loadBundle } from '../../content/profiles/bundle.js';
-import { describeLoadError } from '../../content/profiles/file-origin.js';
-import type { LoadedProfiles } from '../../content/profiles/load.js';
-import type { ProfileOrigin, PublicationStatus } from '../../content/profiles/profile-origin.js';
-import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import type { ProfileSize } from '../../content/profiles/sizes.js';
-import type { SiteFeatures } from '../../content/profiles/warnings.js';
-import { isRestoredSince } from '../../model/restored.js';
-import type { Runtime } from '../../model/runtime.js';
-import { DamagedRevisionError } from './archive.js';
-import type { History, Publication, RevisionStore } from './revision-store.js';
-import { changeIdOf } from './revision-store.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { shortRevision } from '../../../../shared/model/profiles-revision.ts';
+import { bundleSizes, loadBundle } from '../../content/profiles/bundle.ts';
+import { describeLoadError } from '../../content/profiles/file-origin.ts';
+import type { LoadedProfiles } from '../../content/profiles/load.ts';
+import type { ProfileOrigin, PublicationStatus } from '../../content/profiles/profile-origin.ts';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import type { ProfileSize } from '../../content/profiles/sizes.ts';
+import type { SiteFeatures } from '../../content/profiles/warnings.ts';
+import { isRestoredSince } from '../../model/restored.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { DamagedRevisionError } from './archive.ts';
+import type { History, Publication, RevisionStore } from './revision-store.ts';
+import { changeIdOf } from './revision-store.ts';
 
 export interface PublishedOriginOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: Pick<RevisionStore, 'history' | 'read'>;

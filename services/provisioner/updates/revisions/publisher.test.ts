@@ -1,18 +1,18 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { FakeClock } from '../../../../test/support/fakes/fake-clock.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import { oneProfile } from '../../../../test/support/profiles.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { ProfileSource } from '../../content/profiles/profile-source.js';
-import { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { profilesChanged } from '../rollouts/rollout.js';
-import { PublishedOrigin } from './published-origin.js';
-import { type Proposal, Publisher, type PublishRequest } from './publisher.js';
-import { RevisionStore } from './revision-store.js';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import { oneProfile } from '../../../../test/support/profiles.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { ProfileSource } from '../../content/profiles/profile-source.ts';
+import { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { profilesChanged } from '../rollouts/rollout.ts';
+import { PublishedOrigin } from './published-origin.ts';
+import { type Proposal, Publisher, type PublishRequest } from './publisher.ts';
+import { RevisionStore } from './revision-store.ts';
 
 const { signal } = new AbortController();
 

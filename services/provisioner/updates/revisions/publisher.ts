@@ -1,24 +1,24 @@
 // Validates candidates, keeps them for their review, and makes one current.
 
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { TtlCache } from '../../../../shared/async/ttl-cache.js';
-import { ConfigError } from '../../../../shared/config-error.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { PeerSettings } from '../../cluster/peer-settings.js';
-import { type Bundle, loadBundle } from '../../content/profiles/bundle.js';
-import type { ProfileSource } from '../../content/profiles/profile-source.js';
-import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import type { SecretProblem } from '../../content/profiles/secrets/site-secrets.js';
-import type { SiteFeatures } from '../../content/profiles/warnings.js';
-import { ControlError } from '../../model/control-error.js';
-import { isRestoredSince } from '../../model/restored.js';
-import type { Runtime } from '../../model/runtime.js';
-import { profilesChanged } from '../rollouts/rollout.js';
-import type { Rollouts } from '../rollouts/rollouts.js';
-import { DamagedRevisionError } from './archive.js';
-import { Candidate, type CandidateSite } from './candidate.js';
-import type { History, Publication, RevisionStore } from './revision-store.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { TtlCache } from '../../../../shared/async/ttl-cache.ts';
+import { ConfigError } from '../../../../shared/config-error.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import type { PeerSettings } from '../../cluster/peer-settings.ts';
+import { type Bundle, loadBundle } from '../../content/profiles/bundle.ts';
+import type { ProfileSource } from '../../content/profiles/profile-source.ts';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import type { SecretProblem } from '../../content/profiles/secrets/site-secrets.ts';
+import type { SiteFeatures } from '../../content/profiles/warnings.ts';
+import { ControlError } from '../../model/control-error.ts';
+import { isRestoredSince } from '../../model/restored.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { profilesChanged } from '../rollouts/rollout.ts';
+import type { Rollouts } from '../rollouts/rollouts.ts';
+import { DamagedRevisionError } from './archive.ts';
+import { Candidate, type CandidateSite } from './candidate.ts';
+import type { History, Publication, RevisionStore } from './revision-store.ts';
 
 export interface PublisherOptions extends CandidateSite, Pick<Runtime, 'clock' | 'log' | 'events'> {
   readonly store: RevisionStore;

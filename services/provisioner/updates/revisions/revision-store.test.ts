@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto';
 import { describe, expect, it, vi } from 'vitest';
-import type { Bundle } from '../../content/profiles/bundle.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { DamagedRevisionError } from './archive.js';
-import { type History, RevisionStore } from './revision-store.js';
+import type { Bundle } from '../../content/profiles/bundle.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { DamagedRevisionError } from './archive.ts';
+import { type History, RevisionStore } from './revision-store.ts';
 
 /** Random bytes do not compress, so `kibibytes` decides the number of chunks. */
 function bundleOf(text: string, kibibytes = 0): Bundle {

@@ -3,11 +3,11 @@
 
 import { randomUUID } from 'node:crypto';
 import * as z from 'zod';
-import type { Bundle } from '../../content/profiles/bundle.js';
-import { noLogId } from '../../model/restored.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, Space, siteEntry } from '../../state/store/space.js';
-import { DamagedRevisionError, packBundle, unpackBundle } from './archive.js';
+import type { Bundle } from '../../content/profiles/bundle.ts';
+import { noLogId } from '../../model/restored.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, Space, siteEntry } from '../../state/store/space.ts';
+import { DamagedRevisionError, packBundle, unpackBundle } from './archive.ts';
 
 const publicationSchema = z.object({
   id: z.string(),

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { RecordedRun, RecordedUpdate } from '../../model/node-record.js';
-import { LateFailures } from './late-failures.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { RecordedRun, RecordedUpdate } from '../../model/node-record.ts';
+import { LateFailures } from './late-failures.ts';
 
 const progress = { receivedBytes: 1, totalBytes: 2 };
 

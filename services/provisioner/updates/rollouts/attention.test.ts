@@ -1,10 +1,10 @@
 import { v7 } from 'uuid';
 import { describe, expect, it } from 'vitest';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { ContentFailure } from '../../model/content-failure.js';
-import { RolloutAttention, type RolloutUndo } from './attention.js';
-import type { RolloutRequest } from './rollouts.js';
-import { withAbsent } from './transitions.js';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { ContentFailure } from '../../model/content-failure.ts';
+import { RolloutAttention, type RolloutUndo } from './attention.ts';
+import type { RolloutRequest } from './rollouts.ts';
+import { withAbsent } from './transitions.ts';
 
 /** Runs an update that fails on b. Another member then evaluates it. */
 async function failedUpdate(over: Partial<RolloutRequest> = {}) {

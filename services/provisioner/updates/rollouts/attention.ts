@@ -2,15 +2,15 @@
 // the same answer, also after a restart.
 
 import { LRUCache } from 'lru-cache';
-import { shortChange } from '../../../../shared/model/change-id.js';
-import { shortRevision } from '../../../../shared/model/profiles-revision.js';
-import type { ContentFailure } from '../../model/content-failure.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { isStillMissed } from '../../monitoring/diagnosis/updates.js';
-import type { RolloutSite } from './context.js';
-import { missedUpdateOf } from './pending-updates.js';
-import { hasEditedNextNode } from './planned.js';
-import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
+import { shortChange } from '../../../../shared/model/change-id.ts';
+import { shortRevision } from '../../../../shared/model/profiles-revision.ts';
+import type { ContentFailure } from '../../model/content-failure.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { isStillMissed } from '../../monitoring/diagnosis/updates.ts';
+import type { RolloutSite } from './context.ts';
+import { missedUpdateOf } from './pending-updates.ts';
+import { hasEditedNextNode } from './planned.ts';
+import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.ts';
 
 export interface RolloutUndo {
   /** Undefined while a member is too old for an undo. */

@@ -14,12 +14,12 @@ import {
   isPlanned,
   parseFingerprint,
   withoutSecret,
-} from '../../model/fingerprint.js';
-import { findRun, isOpen, type NodeRecord, type NodeState } from '../../model/node-record.js';
-import type { RolloutContext } from './context.js';
-import { maxLookahead } from './lookahead-size.js';
-import { frozenResult, skipped } from './operations.js';
-import { missedUpdateOf } from './pending-updates.js';
+} from '../../model/fingerprint.ts';
+import { findRun, isOpen, type NodeRecord, type NodeState } from '../../model/node-record.ts';
+import type { RolloutContext } from './context.ts';
+import { maxLookahead } from './lookahead-size.ts';
+import { frozenResult, skipped } from './operations.ts';
+import { missedUpdateOf } from './pending-updates.ts';
 import {
   absentPositions,
   catchUpDeadline,
@@ -27,8 +27,8 @@ import {
   type NodeResult,
   type Rollout,
   untouchedCount,
-} from './rollout.js';
-import { type SelectedNode, withAbsenceEnded } from './transitions.js';
+} from './rollout.ts';
+import { type SelectedNode, withAbsenceEnded } from './transitions.ts';
 
 /** A node is probed for this long after each check-in. The probe makes discovery hold the stream of the next one. */
 const recentMs = 60_000;

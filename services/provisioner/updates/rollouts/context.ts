@@ -1,14 +1,14 @@
 // Defines the dependencies of the rollout engine.
 
-import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { PresenceProbe } from '../../cycle/node-client/presence.js';
-import type { MissedUpdate, NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Evaluator } from '../plan/evaluator.js';
-import type { Rollout } from './rollout.js';
-import type { RolloutStore } from './rollout-store.js';
+import type { Obstacle } from '../../../../shared/grpc/obstacle.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { PresenceProbe } from '../../cycle/node-client/presence.ts';
+import type { MissedUpdate, NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Evaluator } from '../plan/evaluator.ts';
+import type { Rollout } from './rollout.ts';
+import type { RolloutStore } from './rollout-store.ts';
 
 /** The parts of this process that rollouts use directly. */
 export interface RolloutSite extends Pick<Runtime, 'clock' | 'events'> {

@@ -5,18 +5,18 @@
 // In STOPPING, it becomes STOPPED without waiting. An operator can resume a STOPPED rollout. For example, a rollout that
 // reaches its limit on failures gets a `stop`, whereas an operator's command moves it to STOPPING.
 
-import { sleep } from '../../../../shared/async/clock.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Obstacle } from '../../../../shared/grpc/obstacle.js';
-import { clip } from '../../../../shared/text.js';
-import type { RolloutContext } from './context.js';
-import { Lookahead } from './lookahead.js';
-import { operations } from './operations.js';
-import { type OtherUpdate, OtherUpdates } from './other-updates.js';
-import { absentPositions, isActive, isRestored, type Rollout, type Stop, untouchedCount } from './rollout.js';
-import { entriesPerPage } from './rollout-store.js';
-import { stillChanging } from './selected-nodes.js';
-import { type Occupant, Slots } from './slots.js';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Obstacle } from '../../../../shared/grpc/obstacle.ts';
+import { clip } from '../../../../shared/text.ts';
+import type { RolloutContext } from './context.ts';
+import { Lookahead } from './lookahead.ts';
+import { operations } from './operations.ts';
+import { type OtherUpdate, OtherUpdates } from './other-updates.ts';
+import { absentPositions, isActive, isRestored, type Rollout, type Stop, untouchedCount } from './rollout.ts';
+import { entriesPerPage } from './rollout-store.ts';
+import { stillChanging } from './selected-nodes.ts';
+import { type Occupant, Slots } from './slots.ts';
 import {
   draining,
   type End,
@@ -28,8 +28,8 @@ import {
   withEnd,
   withOpened,
   withOtherFailure,
-} from './transitions.js';
-import { type Task, Window } from './window.js';
+} from './transitions.ts';
+import { type Task, Window } from './window.ts';
 
 const pollIntervalMs = 500;
 /** Two rollouts that have claimed the same slot both give it up. The later one then waits for this long. */

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.js';
-import { formatFingerprint, frozen } from '../../model/fingerprint.js';
+import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.ts';
+import { formatFingerprint, frozen } from '../../model/fingerprint.ts';
 
 describe('a frozen node', () => {
   test.each(['UPDATE', 'REPROVISION'] as const)('is skipped by %s without a request', async (operation) => {

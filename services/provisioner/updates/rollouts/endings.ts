@@ -1,12 +1,12 @@
 // Classifies refused requests and failed updates: retry the node, give it a result, or stop the rollout.
 
-import { findCause } from '../../../../shared/model/causes.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import { hasServiceFinding } from '../../model/service-problems.js';
-import type { Refusal } from './context.js';
-import { canBeAbsent, failed, operations, skipped } from './operations.js';
-import { type NodeResult, profilesChanged, type Rollout } from './rollout.js';
-import type { End } from './transitions.js';
+import { findCause } from '../../../../shared/model/causes.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { hasServiceFinding } from '../../model/service-problems.ts';
+import type { Refusal } from './context.ts';
+import { canBeAbsent, failed, operations, skipped } from './operations.ts';
+import { type NodeResult, profilesChanged, type Rollout } from './rollout.ts';
+import type { End } from './transitions.ts';
 
 /** An end that applies only after the node has been retried once for each of `retryDelaysMs`. */
 export type Ending = End & { readonly retryDelaysMs?: readonly number[] };

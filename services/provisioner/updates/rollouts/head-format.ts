@@ -5,8 +5,8 @@ import { hash } from 'node:crypto';
 import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
-import { maxValueBytes } from '../../state/store/keyed-rows.js';
-import { type Rollout, rolloutSchema } from './rollout.js';
+import { maxValueBytes } from '../../state/store/keyed-rows.ts';
+import { type Rollout, rolloutSchema } from './rollout.ts';
 
 /** The positions of nodes whose absence began or ended. */
 export const absencePageSchema = z.array(z.number());

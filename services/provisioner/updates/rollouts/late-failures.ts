@@ -1,15 +1,15 @@
 // Counts a node's fallback to its previous agent against a running rollout in which the node had succeeded.
 
 import { LRUCache } from 'lru-cache';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { messageOf } from '../../../../shared/errors.js';
-import type { ActivationFailure } from '../../../../shared/model/activation-failure.js';
-import type { Logger } from '../../../../shared/telemetry/logger.js';
-import type { RecordedUpdate } from '../../model/node-record.js';
-import { failed, operations } from './operations.js';
-import { isActive, type NodeResult, type Rollout } from './rollout.js';
-import type { RolloutStore } from './rollout-store.js';
-import { withLateFailure } from './transitions.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { ActivationFailure } from '../../../../shared/model/activation-failure.ts';
+import type { Logger } from '../../../../shared/telemetry/logger.ts';
+import type { RecordedUpdate } from '../../model/node-record.ts';
+import { failed, operations } from './operations.ts';
+import { isActive, type NodeResult, type Rollout } from './rollout.ts';
+import type { RolloutStore } from './rollout-store.ts';
+import { withLateFailure } from './transitions.ts';
 
 type UpdateOrigin = Pick<RecordedUpdate, 'runId' | 'rollout'>;
 

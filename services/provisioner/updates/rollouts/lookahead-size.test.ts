@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { lookaheadSize } from './lookahead-size.js';
-import type { Rollout } from './rollout.js';
+import { lookaheadSize } from './lookahead-size.ts';
+import type { Rollout } from './rollout.ts';
 
 test.each([
   [15_000, [], 15_000],

@@ -1,6 +1,6 @@
 // Decides how many nodes a rollout calls in before their turn.
 
-import { type Rollout, untouchedCount } from './rollout.js';
+import { type Rollout, untouchedCount } from './rollout.ts';
 
 // Dialled nodes and those with a kept stream need no room, so a small pool must not hold them back.
 /**

@@ -5,21 +5,21 @@
 // check-in, and is ready once it has. A node that stays missing is set aside as absent, so that it does not hold up the
 // others.
 
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { isCallHome } from '../../../../shared/model/route.js';
-import type { NodePresence } from '../../cycle/node-client/presence.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { RolloutSite } from './context.js';
-import type { Ending } from './endings.js';
-import { lookaheadSize, minLookahead } from './lookahead-size.js';
-import { awaitsFirstConfiguration } from './new-machines.js';
-import { canBeAbsent } from './operations.js';
-import type { UpcomingNode } from './other-updates.js';
-import { whyLeftAlone } from './restored-nodes.js';
-import { type Rollout, untouchedPositions } from './rollout.js';
-import { profileOf, type Slots } from './slots.js';
-import type { PlacedNode, SelectedNode } from './transitions.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { isCallHome } from '../../../../shared/model/route.ts';
+import type { NodePresence } from '../../cycle/node-client/presence.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { RolloutSite } from './context.ts';
+import type { Ending } from './endings.ts';
+import { lookaheadSize, minLookahead } from './lookahead-size.ts';
+import { awaitsFirstConfiguration } from './new-machines.ts';
+import { canBeAbsent } from './operations.ts';
+import type { UpcomingNode } from './other-updates.ts';
+import { whyLeftAlone } from './restored-nodes.ts';
+import { type Rollout, untouchedPositions } from './rollout.ts';
+import { profileOf, type Slots } from './slots.ts';
+import type { PlacedNode, SelectedNode } from './transitions.ts';
 
 /** Times are monotonic. */
 interface Candidate extends SelectedNode {

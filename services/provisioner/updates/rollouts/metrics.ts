@@ -1,9 +1,9 @@
 // Provides the gauges of the rollouts that need an operator. Every cluster member reports those of the whole site.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import { repeat } from '../../../../shared/async/repeat.js';
-import type { Metrics } from '../../../../shared/telemetry/metrics.js';
-import type { RolloutAttention } from './attention.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
+import type { RolloutAttention } from './attention.ts';
 
 const refreshMs = 30_000;
 

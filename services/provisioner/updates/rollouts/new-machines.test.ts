@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { NodeRecord, RecordedRun } from '../../model/node-record.js';
-import type { Rollout } from './rollout.js';
-import { describeWait } from './waits.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { NodeRecord, RecordedRun } from '../../model/node-record.ts';
+import type { Rollout } from './rollout.ts';
+import { describeWait } from './waits.ts';
 
 /** Starts a change's rollout while the machine a is in its first configuration, and waits for b and c. */
 async function startWhileBooting(planned = 'estimate.new..') {

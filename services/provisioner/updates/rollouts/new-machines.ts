@@ -1,7 +1,7 @@
 // Recognizes the machines that have joined a change's rollout during their first configuration.
 
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Rollout } from './rollout.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Rollout } from './rollout.ts';
 
 /** An enrolled agent checks in as it confirms. Other agents never do, and must not use up the rollout's wait. */
 const firstCheckInMs = 60_000;

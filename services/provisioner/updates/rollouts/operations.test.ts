@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import type { ServiceProblem } from '../../../../shared/model/installation.js';
-import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import type { ServiceProblem } from '../../../../shared/model/installation.ts';
+import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.ts';
 
 const problemOf = (runId: string, problem?: ServiceProblem) => [
   { name: 'shop', runId, message: 'its hook failed', problem },

@@ -1,8 +1,8 @@
 // Defines each rolling operation: the nodes that it skips, and when a node is finished.
 
-import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.js';
-import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.js';
-import type { Claim, NodeResult, Rollout } from './rollout.js';
+import { lastFinishedRun, type NodeRecord, type NodeState } from '../../model/node-record.ts';
+import { awaitsServiceProblems, serviceProblemsOf } from '../../model/service-problems.ts';
+import type { Claim, NodeResult, Rollout } from './rollout.ts';
 
 type Baseline = Claim['before'];
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { RecordedUpdate } from '../../model/node-record.js';
-import type { Rollout } from './rollout.js';
-import { describeWait } from './waits.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { RecordedUpdate } from '../../model/node-record.ts';
+import type { Rollout } from './rollout.ts';
+import { describeWait } from './waits.ts';
 
 /** Returns the most nodes that have worked at once. */
 function widest({ effects }: RolloutSite): number {

@@ -4,13 +4,13 @@
 // counts that update as its own batch, and waits. If the update fails on the content that the second would also
 // deliver, and no node of that profile has succeeded yet, the second stops as if its own first node had failed.
 
-import { concernsContent } from '../../model/content-failure.js';
-import { parseFingerprint } from '../../model/fingerprint.js';
-import { isOpen, type NodeRecord, type RecordedUpdate } from '../../model/node-record.js';
-import type { RolloutSite } from './context.js';
-import { operations } from './operations.js';
-import { type Claim, holdsClaim, type Rollout } from './rollout.js';
-import { isUntried, type ProfiledNode, profileOf } from './slots.js';
+import { concernsContent } from '../../model/content-failure.ts';
+import { parseFingerprint } from '../../model/fingerprint.ts';
+import { isOpen, type NodeRecord, type RecordedUpdate } from '../../model/node-record.ts';
+import type { RolloutSite } from './context.ts';
+import { operations } from './operations.ts';
+import { type Claim, holdsClaim, type Rollout } from './rollout.ts';
+import { isUntried, type ProfiledNode, profileOf } from './slots.ts';
 
 type Site = Pick<RolloutSite, 'store' | 'records' | 'clock'>;
 

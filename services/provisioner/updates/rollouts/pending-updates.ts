@@ -1,10 +1,10 @@
 // Finds the nodes that rollouts have yet to update, for their diagnosis.
 
-import type { MissedUpdate } from '../../model/node-record.js';
-import type { RolloutState } from '../../monitoring/diagnosis/site-watch.js';
-import type { AbsentUpdate } from '../../monitoring/diagnosis/subject.js';
-import type { RolloutSite } from './context.js';
-import { catchUpDeadline, type Rollout } from './rollout.js';
+import type { MissedUpdate } from '../../model/node-record.ts';
+import type { RolloutState } from '../../monitoring/diagnosis/site-watch.ts';
+import type { AbsentUpdate } from '../../monitoring/diagnosis/subject.ts';
+import type { RolloutSite } from './context.ts';
+import { catchUpDeadline, type Rollout } from './rollout.ts';
 
 type Site = Pick<RolloutSite, 'store' | 'storeId' | 'catchUpMs' | 'clock'>;
 type Positions = ReadonlyMap<string, number>;

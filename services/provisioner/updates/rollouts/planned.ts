@@ -6,10 +6,10 @@ import {
   frozen,
   parseFingerprint,
   withoutSecret,
-} from '../../model/fingerprint.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { RolloutSite } from './context.js';
-import { type Rollout, untouchedPositions } from './rollout.js';
+} from '../../model/fingerprint.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { RolloutSite } from './context.ts';
+import { type Rollout, untouchedPositions } from './rollout.ts';
 
 /**
  * Finds out whether an edit of the profiles has changed the node's content, or has frozen the node.

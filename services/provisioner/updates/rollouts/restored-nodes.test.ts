@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { RecordedInstallation } from '../../model/node-record.js';
-import { whyLeftAlone } from './restored-nodes.js';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { RecordedInstallation } from '../../model/node-record.ts';
+import { whyLeftAlone } from './restored-nodes.ts';
 
 /** The node `a` has newer content, `b` has not checked in since the restore, and `c` agrees with the store. */
 function restoredSite(): RolloutSite {

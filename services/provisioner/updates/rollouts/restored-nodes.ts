@@ -1,11 +1,11 @@
 // Keeps a rollout from replacing content that is, or may be, newer than the store. It decides from the nodes' records, so a
 // node need not be reachable to get its result. An update checks again with the node's own answer.
 
-import type { NodeRecord } from '../../model/node-record.js';
-import { isNotSeenSinceRestore } from '../../model/restored.js';
-import { hasUnknownContent, unknownContentFailure } from '../../model/unknown-content.js';
-import type { Refusal, RolloutSite } from './context.js';
-import type { Rollout } from './rollout.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import { isNotSeenSinceRestore } from '../../model/restored.ts';
+import { hasUnknownContent, unknownContentFailure } from '../../model/unknown-content.ts';
+import type { Refusal, RolloutSite } from './context.ts';
+import type { Rollout } from './rollout.ts';
 
 type Site = Pick<RolloutSite, 'storeId' | 'isStoreRestored'>;
 

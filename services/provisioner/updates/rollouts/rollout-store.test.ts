@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { absentPositions, type Rollout, rolloutSchema } from './rollout.js';
-import { RolloutStore } from './rollout-store.js';
-import { withAbsenceEnded, withAbsent } from './transitions.js';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { absentPositions, type Rollout, rolloutSchema } from './rollout.ts';
+import { RolloutStore } from './rollout-store.ts';
+import { withAbsenceEnded, withAbsent } from './transitions.ts';
 
 const base: Rollout = {
   id: 'r1',

@@ -2,9 +2,9 @@
 
 import { LRUCache } from 'lru-cache';
 import * as z from 'zod';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Listed, Space, withUnknownFields } from '../../state/store/space.js';
-import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.js';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Listed, Space, withUnknownFields } from '../../state/store/space.ts';
+import { absencePageSchema, type Head, HeadFormat, headSchema } from './head-format.ts';
 import {
   absentPositions,
   type Claim,
@@ -14,8 +14,8 @@ import {
   isActive,
   isRestored,
   type Rollout,
-} from './rollout.js';
-import type { SelectedNode } from './transitions.js';
+} from './rollout.ts';
+import type { SelectedNode } from './transitions.ts';
 
 export interface StoredClaim {
   readonly claim: Claim;

@@ -1,8 +1,8 @@
 // Defines a rollout and its claim on a node. The keyed store keeps both whole, so property names are a stored format.
 
 import * as z from 'zod';
-import type { Clock } from '../../../../shared/async/clock.js';
-import { isRestoredSince } from '../../model/restored.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import { isRestoredSince } from '../../model/restored.ts';
 
 export const operationNames = ['PROVISION', 'REPROVISION', 'RESTART', 'SHUTDOWN', 'UPDATE'] as const;
 

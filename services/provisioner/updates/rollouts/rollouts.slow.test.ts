@@ -3,9 +3,9 @@ import {
   type Interceptor,
   RolloutSite,
   refusal,
-} from '../../../../test/support/harnesses/rollout-harness.js';
-import type { Rollout } from './rollout.js';
-import type { RolloutRequest } from './rollouts.js';
+} from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { Rollout } from './rollout.ts';
+import type { RolloutRequest } from './rollouts.ts';
 
 /** Rolls over the nodes a to e two at a time. */
 async function run(prepare: (site: RolloutSite) => unknown = () => {}, over: Partial<RolloutRequest> = {}) {

@@ -1,15 +1,15 @@
 // Starts, stops and resumes rollouts, and takes over those whose driver has left the cluster or was restarted.
 
 import { v7 } from 'uuid';
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { repeat } from '../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.js';
-import { ControlError } from '../../model/control-error.js';
-import { CatchUp } from './catch-up.js';
-import type { RolloutContext } from './context.js';
-import { Driver } from './driver.js';
-import { hasEditedNextNode, isEdited } from './planned.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { ThrottledWarning } from '../../../../shared/telemetry/throttled-warning.ts';
+import { ControlError } from '../../model/control-error.ts';
+import { CatchUp } from './catch-up.ts';
+import type { RolloutContext } from './context.ts';
+import { Driver } from './driver.ts';
+import { hasEditedNextNode, isEdited } from './planned.ts';
 import {
   catchUpDeadline,
   isActive,
@@ -17,10 +17,10 @@ import {
   profilesChanged,
   type Rollout,
   type Stop,
-} from './rollout.js';
-import { creationMs } from './rollout-store.js';
-import { liveInstances, watchMembers } from './takeover.js';
-import { stopping } from './transitions.js';
+} from './rollout.ts';
+import { creationMs } from './rollout-store.ts';
+import { liveInstances, watchMembers } from './takeover.ts';
+import { stopping } from './transitions.ts';
 
 export interface RolloutRequest
   extends Pick<

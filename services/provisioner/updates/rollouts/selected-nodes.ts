@@ -1,10 +1,10 @@
 // Reads the names, records and profiles of a rollout's nodes.
 
-import { isOpen, type NodeRecord } from '../../model/node-record.js';
-import type { RolloutSite } from './context.js';
-import type { Rollout } from './rollout.js';
-import { profileOf } from './slots.js';
-import type { PlacedNode } from './transitions.js';
+import { isOpen, type NodeRecord } from '../../model/node-record.ts';
+import type { RolloutSite } from './context.ts';
+import type { Rollout } from './rollout.ts';
+import { profileOf } from './slots.ts';
+import type { PlacedNode } from './transitions.ts';
 
 type Site = Pick<RolloutSite, 'store' | 'records'>;
 

@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import { LateFailures } from './late-failures.js';
-import type { Rollout } from './rollout.js';
-import { failureStop } from './transitions.js';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import { LateFailures } from './late-failures.ts';
+import type { Rollout } from './rollout.ts';
+import { failureStop } from './transitions.ts';
 
 const failure = { state: 'FAILED', reason: 'ACTIVATION_FAILED' } as const;
 const options = { batchSize: 10, maxFailures: 5, profiles: ['db', 'db', 'db', 'web', 'web', 'web'] };

@@ -1,7 +1,7 @@
 // Decides which nodes of a rollout may be in progress together: up to the batch size, and one for each untried profile.
 
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Rollout } from './rollout.js';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Rollout } from './rollout.ts';
 
 export interface ProfiledNode {
   readonly identity: string;

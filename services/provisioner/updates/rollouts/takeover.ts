@@ -1,8 +1,8 @@
 // Finds the moments at which a member must look for work whose driver has left the cluster or was restarted.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import type { Membership } from '../../cluster/membership.js';
-import type { Runtime } from '../../model/runtime.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import type { Membership } from '../../cluster/membership.ts';
+import type { Runtime } from '../../model/runtime.ts';
 
 export interface TakeoverContext extends Pick<Runtime, 'clock' | 'signal'> {
   readonly membership: Pick<Membership, 'view' | 'hasLease'>;

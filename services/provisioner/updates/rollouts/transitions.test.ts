@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { failed } from './operations.js';
-import type { Rollout } from './rollout.js';
-import { maxMessageBytes, withLateFailure } from './transitions.js';
+import { failed } from './operations.ts';
+import type { Rollout } from './rollout.ts';
+import { maxMessageBytes, withLateFailure } from './transitions.ts';
 
 function stored(message: string) {
   const rollout = { counts: { SUCCEEDED: 2, FAILED: 0 }, failures: 0, maxFailures: 9, recent: [] };

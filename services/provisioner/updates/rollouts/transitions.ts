@@ -1,9 +1,9 @@
 // The pure functions that move a rollout's nodes between untouched, open, absent and finished.
 
-import { printable } from '../../../../shared/telemetry/printable.js';
-import { count, keepEnds } from '../../../../shared/text.js';
-import { hasAbsentNodes, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.js';
-import { isUntried, needsFirstNode, type ProfiledNode, Slots } from './slots.js';
+import { printable } from '../../../../shared/telemetry/printable.ts';
+import { count, keepEnds } from '../../../../shared/text.ts';
+import { hasAbsentNodes, type NodeResult, type Rollout, type Stop, untouchedCount } from './rollout.ts';
+import { isUntried, needsFirstNode, type ProfiledNode, Slots } from './slots.ts';
 
 export interface SelectedNode {
   readonly position: number;

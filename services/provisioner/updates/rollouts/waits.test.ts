@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.js';
-import type { Rollout } from './rollout.js';
-import { describeWait } from './waits.js';
+import { RolloutSite } from '../../../../test/support/harnesses/rollout-harness.ts';
+import type { Rollout } from './rollout.ts';
+import { describeWait } from './waits.ts';
 
 test('names the nodes that have yet to check in, then the one that is changing, and then none', async () => {
   const site = new RolloutSite();

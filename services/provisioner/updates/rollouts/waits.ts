@@ -1,18 +1,18 @@
 // Describes why a rollout is waiting. It reads only the shared stores and the API, so any member can answer.
 
-import { waitAtMost } from '../../../../shared/async/clock.js';
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { count } from '../../../../shared/text.js';
-import { activeDownload, isProving } from '../../model/agent-upgrade.js';
-import { isStillMissed } from '../../monitoring/diagnosis/updates.js';
-import type { RolloutContext } from './context.js';
-import { awaitsFirstConfiguration } from './new-machines.js';
-import { operations } from './operations.js';
-import { type OtherUpdate, OtherUpdates } from './other-updates.js';
-import { missedUpdateOf } from './pending-updates.js';
-import { catchUpDeadline, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.js';
-import { type ReadNode, readNodes, stillChanging } from './selected-nodes.js';
-import { Slots } from './slots.js';
+import { waitAtMost } from '../../../../shared/async/clock.ts';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { count } from '../../../../shared/text.ts';
+import { activeDownload, isProving } from '../../model/agent-upgrade.ts';
+import { isStillMissed } from '../../monitoring/diagnosis/updates.ts';
+import type { RolloutContext } from './context.ts';
+import { awaitsFirstConfiguration } from './new-machines.ts';
+import { operations } from './operations.ts';
+import { type OtherUpdate, OtherUpdates } from './other-updates.ts';
+import { missedUpdateOf } from './pending-updates.ts';
+import { catchUpDeadline, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.ts';
+import { type ReadNode, readNodes, stillChanging } from './selected-nodes.ts';
+import { Slots } from './slots.ts';
 
 export type WaitSources = Pick<
   RolloutContext,

@@ -5,20 +5,20 @@
 // boot, so the node cannot restart twice. If the rollout stops after the point at which a request can be withdrawn, the
 // task is IRREVOCABLE.
 
-import { formatDuration } from '../../../../shared/config/durations.js';
-import { messageOf } from '../../../../shared/errors.js';
-import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Refusal, RolloutContext } from './context.js';
-import { classifyRefusal, type Ending, endingOf, withServiceFinding } from './endings.js';
-import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.js';
-import { checkProfiles } from './planned.js';
-import { whyAwaited, whyLeftAlone } from './restored-nodes.js';
-import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.js';
-import type { StoredClaim } from './rollout-store.js';
-import { readNodes } from './selected-nodes.js';
-import type { Occupant } from './slots.js';
-import type { PlacedNode } from './transitions.js';
+import { formatDuration } from '../../../../shared/config/durations.ts';
+import { messageOf } from '../../../../shared/errors.ts';
+import { downloadSilenceMs, isProving } from '../../model/agent-upgrade.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Refusal, RolloutContext } from './context.ts';
+import { classifyRefusal, type Ending, endingOf, withServiceFinding } from './endings.ts';
+import { baselineOf, downloadReportedAt, failed, frozenResult, operations, skipped } from './operations.ts';
+import { checkProfiles } from './planned.ts';
+import { whyAwaited, whyLeftAlone } from './restored-nodes.ts';
+import { type Claim, holdsClaim, type NodeResult, profilesChanged, type Rollout } from './rollout.ts';
+import type { StoredClaim } from './rollout-store.ts';
+import { readNodes } from './selected-nodes.ts';
+import type { Occupant } from './slots.ts';
+import type { PlacedNode } from './transitions.ts';
 
 type TaskState =
   /** No request has had an effect. */

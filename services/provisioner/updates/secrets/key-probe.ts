@@ -4,13 +4,13 @@
 // the file only while that key decrypts none of the stored secrets, so that the right file needs no restart.
 
 import { stat } from 'node:fs/promises';
-import { messageOf } from '../../../../shared/errors.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import { keyIdOf } from '../../content/profiles/secrets/cipher.js';
-import type { KeyFit } from '../../content/profiles/secrets/key-fit.js';
-import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import type { Runtime } from '../../model/runtime.js';
-import { readDigestKey } from '../deliveries/digest-key.js';
+import { messageOf } from '../../../../shared/errors.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import { keyIdOf } from '../../content/profiles/secrets/cipher.ts';
+import type { KeyFit } from '../../content/profiles/secrets/key-fit.ts';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { readDigestKey } from '../deliveries/digest-key.ts';
 
 export interface KeyProbeOptions extends Pick<Runtime, 'log'> {
   /** The setting `digest_key_file`. */

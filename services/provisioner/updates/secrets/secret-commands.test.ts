@@ -1,21 +1,21 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { RecordingSink } from '../../../../test/support/fakes/recording-sink.js';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.js';
-import { ProfileSource } from '../../content/profiles/profile-source.js';
-import { problemOf, valueFor } from '../../content/profiles/secret-values.js';
-import { keyIdOf } from '../../content/profiles/secrets/cipher.js';
-import { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { storedDigestKey } from '../deliveries/digest-key.js';
-import { PublishedOrigin } from '../revisions/published-origin.js';
-import { RevisionStore } from '../revisions/revision-store.js';
-import { KeyProbe } from './key-probe.js';
-import { maxStoredSecrets, SecretCommands } from './secret-commands.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { RecordingSink } from '../../../../test/support/fakes/recording-sink.ts';
+import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
+import { ProfileSource } from '../../content/profiles/profile-source.ts';
+import { problemOf, valueFor } from '../../content/profiles/secret-values.ts';
+import { keyIdOf } from '../../content/profiles/secrets/cipher.ts';
+import { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { storedDigestKey } from '../deliveries/digest-key.ts';
+import { PublishedOrigin } from '../revisions/published-origin.ts';
+import { RevisionStore } from '../revisions/revision-store.ts';
+import { KeyProbe } from './key-probe.ts';
+import { maxStoredSecrets, SecretCommands } from './secret-commands.ts';
 
 const profiles = `profiles:
   - { name: db, match: { identity: "db-*" }, secrets: [pw], files: [{ path: a, content: "{{ secrets.pw }}" }] }

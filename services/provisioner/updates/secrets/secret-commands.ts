@@ -1,24 +1,24 @@
 // Carries out an admin's requests to store and delete secrets.
 
-import type { Identity } from '../../../../shared/model/identity.js';
-import { labelOf } from '../../../../shared/model/secret-name.js';
-import { count } from '../../../../shared/text.js';
-import type { Secret } from '../../../../shared/trust/secret.js';
-import type { PeerSettings } from '../../cluster/peer-settings.js';
-import type { ProfileSource } from '../../content/profiles/profile-source.js';
-import { secretWarning } from '../../content/profiles/secret-values.js';
-import { hasSecretFile } from '../../content/profiles/secrets/read.js';
-import type { SecretStore } from '../../content/profiles/secrets/secret-store.js';
-import type { StoredSecrets, StoredValue } from '../../content/profiles/secrets/stored-secrets.js';
-import { ControlError } from '../../model/control-error.js';
-import type { NodeRecord } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { NodeSelector } from '../../monitoring/selection/selector.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { deleteStoredDigestKey } from '../deliveries/digest-key.js';
-import type { Planner } from '../plan/planner.js';
-import type { KeyProbe } from './key-probe.js';
-import { profilesListing, type SecretSummary, summariseSecrets, summariseValues } from './summaries.js';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { labelOf } from '../../../../shared/model/secret-name.ts';
+import { count } from '../../../../shared/text.ts';
+import type { Secret } from '../../../../shared/trust/secret.ts';
+import type { PeerSettings } from '../../cluster/peer-settings.ts';
+import type { ProfileSource } from '../../content/profiles/profile-source.ts';
+import { secretWarning } from '../../content/profiles/secret-values.ts';
+import { hasSecretFile } from '../../content/profiles/secrets/read.ts';
+import type { SecretStore } from '../../content/profiles/secrets/secret-store.ts';
+import type { StoredSecrets, StoredValue } from '../../content/profiles/secrets/stored-secrets.ts';
+import { ControlError } from '../../model/control-error.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { NodeSelector } from '../../monitoring/selection/selector.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { deleteStoredDigestKey } from '../deliveries/digest-key.ts';
+import type { Planner } from '../plan/planner.ts';
+import type { KeyProbe } from './key-probe.ts';
+import { profilesListing, type SecretSummary, summariseSecrets, summariseValues } from './summaries.ts';
 
 export interface SecretCommandsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly secrets: SecretStore;

@@ -1,9 +1,9 @@
 // Describes the site's secrets without their values.
 
-import type { ProfileSet } from '../../content/profiles/profile-set.js';
-import { hasAction } from '../../content/profiles/schema.js';
-import { firstProblemOf, isPerNode, problemOf } from '../../content/profiles/secret-values.js';
-import type { StoredSecrets, StoredValue } from '../../content/profiles/secrets/stored-secrets.js';
+import type { ProfileSet } from '../../content/profiles/profile-set.ts';
+import { hasAction } from '../../content/profiles/schema.ts';
+import { firstProblemOf, isPerNode, problemOf } from '../../content/profiles/secret-values.ts';
+import type { StoredSecrets, StoredValue } from '../../content/profiles/secrets/stored-secrets.ts';
 
 export interface SecretSummary {
   readonly name: string;

@@ -1,10 +1,10 @@
 // Reads the copies of the CA approvals that `slipway ca rotate` keeps beside each CA's key.
 
 import { dirname, join } from 'node:path';
-import { ignoreErrors } from '../../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.js';
-import { type Approvals, approvalFileNames, parseApprovals } from '../../model/ca-approvals.js';
-import type { CertificateSettings } from '../../model/certificate-settings.js';
+import { ignoreErrors } from '../../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../../shared/files/text-file.ts';
+import { type Approvals, approvalFileNames, parseApprovals } from '../../model/ca-approvals.ts';
+import type { CertificateSettings } from '../../model/certificate-settings.ts';
 
 /** Returns undefined if the file is missing or unusable. The store's approval then applies alone. */
 export function readApprovalFile(path: string): Approvals | undefined {

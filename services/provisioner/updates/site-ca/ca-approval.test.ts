@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.js';
-import { CaApproval } from './ca-approval.js';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import { CaApproval } from './ca-approval.ts';
 
 test('an approval reaches other members, and applies only while its CA is loaded', async () => {
   const store = new MemoryKeyedStore();

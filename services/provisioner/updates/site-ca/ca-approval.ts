@@ -2,20 +2,20 @@
 // approved, because one wrong file would otherwise reach the whole fleet.
 
 import { isDeepStrictEqual } from 'node:util';
-import { repeat } from '../../../../shared/async/repeat.js';
-import type { CredentialKind } from '../../../../shared/model/installation.js';
-import type { Issuer } from '../../content/certificates/issuer.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import type { CredentialKind } from '../../../../shared/model/installation.ts';
+import type { Issuer } from '../../content/certificates/issuer.ts';
 import {
   type Approval,
   type Approvals,
   approvalsSchema,
   approvedKinds,
   laterApprovals,
-} from '../../model/ca-approvals.js';
-import type { Runtime } from '../../model/runtime.js';
-import type { Authorities } from '../../model/update-changes.js';
-import type { KeyedStore } from '../../state/store/keyed-store.js';
-import { type Entry, siteEntry } from '../../state/store/space.js';
+} from '../../model/ca-approvals.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import type { Authorities } from '../../model/update-changes.ts';
+import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { type Entry, siteEntry } from '../../state/store/space.ts';
 
 const noApprovals: Approvals = { sshTrusted: [] };
 

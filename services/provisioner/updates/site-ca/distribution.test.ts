@@ -1,13 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { type CaStatement, parseStatements } from '../../../../shared/trust/ca-statement.js';
-import { newCa, statement, type TestCa } from '../../../../test/support/ca-statements.js';
-import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.js';
-import { identity, provisionedEvent } from '../../../../test/support/node-events.js';
-import { nodeRecord } from '../../../../test/support/node-records.js';
-import type { Binding } from '../../model/binding.js';
-import { type NodeAgent, NodeCallError } from '../../model/node-agent.js';
-import { CaDistribution } from './distribution.js';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { type CaStatement, parseStatements } from '../../../../shared/trust/ca-statement.ts';
+import { newCa, statement, type TestCa } from '../../../../test/support/ca-statements.ts';
+import { FakeClock, settle } from '../../../../test/support/fakes/fake-clock.ts';
+import { identity, provisionedEvent } from '../../../../test/support/node-events.ts';
+import { nodeRecord } from '../../../../test/support/node-records.ts';
+import type { Binding } from '../../model/binding.ts';
+import { type NodeAgent, NodeCallError } from '../../model/node-agent.ts';
+import { CaDistribution } from './distribution.ts';
 
 const [a, b] = await Promise.all([newCa('a'), newCa('b')]);
 const [add, drop] = [statement(1, a, a, b), statement(2, b, b)];

@@ -1,19 +1,19 @@
 // Sends the CA statements to each enrolled node that is behind: when they change, and when such a node checks in.
 
-import { repeat } from '../../../../shared/async/repeat.js';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import type { CheckIn } from '../../../../shared/model/check-in.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { safeStatements } from '../../../../shared/tls/ca-statement-file.js';
-import type { TlsMaterial } from '../../../../shared/tls/tls-material.js';
-import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.js';
-import { NodeTasks } from '../../cycle/run/retry/node-tasks.js';
-import type { Bindings } from '../../identity/bindings/bindings.js';
-import type { Dial, NodeAddress } from '../../model/node-agent.js';
-import type { NodeEvent } from '../../model/node-event.js';
-import type { RecordOf } from '../../model/node-record.js';
-import type { Runtime } from '../../model/runtime.js';
-import { recordedLocation } from '../../operator/recorded-location.js';
+import { repeat } from '../../../../shared/async/repeat.ts';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import type { CheckIn } from '../../../../shared/model/check-in.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { safeStatements } from '../../../../shared/tls/ca-statement-file.ts';
+import type { TlsMaterial } from '../../../../shared/tls/tls-material.ts';
+import { type CaStatement, formatStatements, wouldAccept } from '../../../../shared/trust/ca-statement.ts';
+import { NodeTasks } from '../../cycle/run/retry/node-tasks.ts';
+import type { Bindings } from '../../identity/bindings/bindings.ts';
+import type { Dial, NodeAddress } from '../../model/node-agent.ts';
+import type { NodeEvent } from '../../model/node-event.ts';
+import type { RecordOf } from '../../model/node-record.ts';
+import type { Runtime } from '../../model/runtime.ts';
+import { recordedLocation } from '../../operator/recorded-location.ts';
 
 export interface DistributionOptions extends Pick<Runtime, 'clock' | 'log' | 'random' | 'signal'> {
   readonly trust: {

@@ -5,11 +5,11 @@ import {
   buildCertificatePath,
   isSelfSigned,
   parseCertificates,
-} from '../../../../shared/tls/certificate-chain.js';
-import { keySha256 } from '../../../../shared/trust/ca-pin.js';
-import type { Issuer } from '../../content/certificates/issuer.js';
-import { sshPublicKeyOf } from '../../content/certificates/ssh-authority.js';
-import type { DistributionOptions } from './distribution.js';
+} from '../../../../shared/tls/certificate-chain.ts';
+import { keySha256 } from '../../../../shared/trust/ca-pin.ts';
+import type { Issuer } from '../../content/certificates/issuer.ts';
+import { sshPublicKeyOf } from '../../content/certificates/ssh-authority.ts';
+import type { DistributionOptions } from './distribution.ts';
 
 export type CaSources = DistributionOptions['trust'] & {
   readonly enrolment: { readonly issuer?: Pick<Issuer, 'signers' | 'authorities'> | undefined };

@@ -1,18 +1,18 @@
 // HELPER step of a renewal: confirms that the node needs new credentials, and decides their names, claims and paths.
 
-import { credentialId, describeCredential } from '../../../../shared/model/installation.js';
-import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
-import { secretsUnsupported } from '../../cycle/run/decision.js';
-import { inputOf, outcomeOf } from '../../cycle/run/run-context.js';
-import { askAndNoteRefusal } from '../../cycle/run/steps/ask-helper.js';
-import { orDeferral } from '../../cycle/run/steps/store-delivery.js';
-import { guessTerms, likelyCredentials } from '../../model/compat/older-agents.js';
-import { type CredentialTerms, type Delivery, hasKnownFiles } from '../../model/delivery.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { WaitingRenewal } from '../../model/node-record.js';
-import { renewalTerms } from '../../model/renewal-terms.js';
-import { confirmScope, findWaits, type Scope } from './renewal-scope.js';
-import { endUpdate, notUpdatable, type UpdateRun, type UpdateStepResult } from './update-run.js';
+import { credentialId, describeCredential } from '../../../../shared/model/installation.ts';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
+import { secretsUnsupported } from '../../cycle/run/decision.ts';
+import { inputOf, outcomeOf } from '../../cycle/run/run-context.ts';
+import { askAndNoteRefusal } from '../../cycle/run/steps/ask-helper.ts';
+import { orDeferral } from '../../cycle/run/steps/store-delivery.ts';
+import { guessTerms, likelyCredentials } from '../../model/compat/older-agents.ts';
+import { type CredentialTerms, type Delivery, hasKnownFiles } from '../../model/delivery.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { WaitingRenewal } from '../../model/node-record.ts';
+import { renewalTerms } from '../../model/renewal-terms.ts';
+import { confirmScope, findWaits, type Scope } from './renewal-scope.ts';
+import { endUpdate, notUpdatable, type UpdateRun, type UpdateStepResult } from './update-run.ts';
 
 const emptyReply: HelperReply = {
   defer: false,

@@ -6,26 +6,26 @@
 // content, because its input was not stored or its dry run failed, if the profiles have changed since or the dry run
 // now succeeds. If a CA changes after the plan, the node keeps the certificates that the plan did not list.
 
-import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.js';
-import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { whyNotUpdatable } from '../../cycle/run/decision.js';
-import { inputOf, outcomeOf, required } from '../../cycle/run/run-context.js';
-import { askHelper, noteRefusal } from '../../cycle/run/steps/ask-helper.js';
-import { orDeferral } from '../../cycle/run/steps/store-delivery.js';
-import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from '../../model/delivery.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
+import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.ts';
+import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { whyNotUpdatable } from '../../cycle/run/decision.ts';
+import { inputOf, outcomeOf, required } from '../../cycle/run/run-context.ts';
+import { askHelper, noteRefusal } from '../../cycle/run/steps/ask-helper.ts';
+import { orDeferral } from '../../cycle/run/steps/store-delivery.ts';
+import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from '../../model/delivery.ts';
+import type { DeliveryMatch } from '../../model/delivery-match.ts';
 import {
   fingerprintOf,
   inputDigest,
   isPlanned,
   parseFingerprint,
   withoutSecret,
-} from '../../model/fingerprint.js';
-import type { HelperReply } from '../../model/helper.js';
-import type { UpdateFailureReason } from '../../model/outcome.js';
-import { profileLoss, removedCertificates } from '../../model/removals.js';
-import { isUnknownContent, unknownContentFailure } from '../../model/unknown-content.js';
-import { isUnchanged, keptCertificates } from '../../model/update-changes.js';
+} from '../../model/fingerprint.ts';
+import type { HelperReply } from '../../model/helper.ts';
+import type { UpdateFailureReason } from '../../model/outcome.ts';
+import { profileLoss, removedCertificates } from '../../model/removals.ts';
+import { isUnknownContent, unknownContentFailure } from '../../model/unknown-content.ts';
+import { isUnchanged, keptCertificates } from '../../model/update-changes.ts';
 import {
   endUpdate,
   matchInstalled,
@@ -33,7 +33,7 @@ import {
   type UpdateRun,
   type UpdateStepResult,
   type UpdateVerdict,
-} from './update-run.js';
+} from './update-run.ts';
 
 /** Ends the run if the node already has the reply's configuration, or must not receive it. */
 export async function askForUpdate(run: UpdateRun): Promise<UpdateStepResult> {

@@ -1,15 +1,15 @@
 // Finds the credentials that a renewal replaces, and those that must wait, from the node's answers in the run.
 
-import { type Credential, credentialId } from '../../../../shared/model/installation.js';
-import { isAbsoluteExp } from '../../content/tokens/server-claims.js';
-import { confirmsRequest, withEstimatedDates, withEstimatedWaits } from '../../model/compat/older-agents.js';
-import type { CredentialTerms, Delivery } from '../../model/delivery.js';
-import type { DeliveryMatch } from '../../model/delivery-match.js';
-import { failedOnNode, type RenewalFailure, type WaitingRenewal } from '../../model/node-record.js';
-import { causeOf } from '../../model/renewal-cause.js';
-import { isUnknownContent } from '../../model/unknown-content.js';
-import { holdsRenewals, mayChangeNames, waitFor } from '../../model/waiting-renewals.js';
-import { matchInstalled, type UpdateRun } from './update-run.js';
+import { type Credential, credentialId } from '../../../../shared/model/installation.ts';
+import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
+import { confirmsRequest, withEstimatedDates, withEstimatedWaits } from '../../model/compat/older-agents.ts';
+import type { CredentialTerms, Delivery } from '../../model/delivery.ts';
+import type { DeliveryMatch } from '../../model/delivery-match.ts';
+import { failedOnNode, type RenewalFailure, type WaitingRenewal } from '../../model/node-record.ts';
+import { causeOf } from '../../model/renewal-cause.ts';
+import { isUnknownContent } from '../../model/unknown-content.ts';
+import { holdsRenewals, mayChangeNames, waitFor } from '../../model/waiting-renewals.ts';
+import { matchInstalled, type UpdateRun } from './update-run.ts';
 
 /** The part of a renewal that the node has confirmed on the run's own connection. */
 export interface Scope {

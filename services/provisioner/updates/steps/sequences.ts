@@ -1,20 +1,20 @@
 // Lists the steps of an update and of a renewal, and starts their runs. Most steps are those of provisioning.
 
-import type { RunId } from '../../../../shared/model/identity.js';
-import { credentialId, earliestExpiry, isBroken } from '../../../../shared/model/installation.js';
-import type { RunInProgress, RunTask } from '../../cycle/run/run.js';
-import { failStep, required, type VerdictResult } from '../../cycle/run/run-context.js';
-import { type RunnerDependencies, startRun } from '../../cycle/run/runner.js';
-import { sentCredentials } from '../../cycle/run/sent-credentials.js';
-import { type Step, steps } from '../../cycle/run/sequence.js';
-import { refusalOfReply, sendConfiguration } from '../../cycle/run/steps/configure.js';
-import { downloadRelease } from '../../cycle/run/steps/download-release.js';
-import { identify } from '../../cycle/run/steps/identify.js';
-import { storeDelivery, storeUnavailable } from '../../cycle/run/steps/store-delivery.js';
-import type { Rejection } from '../../model/binding.js';
-import type { NodeDescription } from '../../model/node-agent.js';
-import { askForRenewal } from './ask-for-renewal.js';
-import { askForUpdate } from './ask-for-update.js';
+import type { RunId } from '../../../../shared/model/identity.ts';
+import { credentialId, earliestExpiry, isBroken } from '../../../../shared/model/installation.ts';
+import type { RunInProgress, RunTask } from '../../cycle/run/run.ts';
+import { failStep, required, type VerdictResult } from '../../cycle/run/run-context.ts';
+import { type RunnerDependencies, startRun } from '../../cycle/run/runner.ts';
+import { sentCredentials } from '../../cycle/run/sent-credentials.ts';
+import { type Step, steps } from '../../cycle/run/sequence.ts';
+import { refusalOfReply, sendConfiguration } from '../../cycle/run/steps/configure.ts';
+import { downloadRelease } from '../../cycle/run/steps/download-release.ts';
+import { identify } from '../../cycle/run/steps/identify.ts';
+import { storeDelivery, storeUnavailable } from '../../cycle/run/steps/store-delivery.ts';
+import type { Rejection } from '../../model/binding.ts';
+import type { NodeDescription } from '../../model/node-agent.ts';
+import { askForRenewal } from './ask-for-renewal.ts';
+import { askForUpdate } from './ask-for-update.ts';
 import {
   endUpdate,
   notUpdatable,
@@ -24,7 +24,7 @@ import {
   type UpdateRun,
   type UpdateStepResult,
   type UpdateVerdict,
-} from './update-run.js';
+} from './update-run.ts';
 
 type UpdateStep = Step<UpdateRun, UpdateVerdict>;
 

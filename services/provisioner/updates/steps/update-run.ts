@@ -1,22 +1,22 @@
 // Defines what an update or a renewal adds to a run: its task, its state and its verdicts.
 
-import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.js';
-import { type Identity, parseRunId } from '../../../../shared/model/identity.js';
-import type { Credential } from '../../../../shared/model/installation.js';
+import type { DownloadProgress } from '../../../../shared/model/agent-upgrade.ts';
+import { type Identity, parseRunId } from '../../../../shared/model/identity.ts';
+import type { Credential } from '../../../../shared/model/installation.ts';
 import {
   type RunContext,
   required,
   type StepResult,
   type UpdateState,
   type VerdictResult,
-} from '../../cycle/run/run-context.js';
-import type { Deliveries } from '../../model/delivery.js';
-import { type DeliveryMatch, matchDeliveries, type NodeReport } from '../../model/delivery-match.js';
-import type { UpdateRequest } from '../../model/event.js';
-import type { Comparison, Fingerprint } from '../../model/fingerprint.js';
-import type { NodeRecord, WaitingRenewal } from '../../model/node-record.js';
-import type { Outcome, UpdateFailureReason } from '../../model/outcome.js';
-import type { RenewalSite } from '../../model/renewal-cause.js';
+} from '../../cycle/run/run-context.ts';
+import type { Deliveries } from '../../model/delivery.ts';
+import { type DeliveryMatch, matchDeliveries, type NodeReport } from '../../model/delivery-match.ts';
+import type { UpdateRequest } from '../../model/event.ts';
+import type { Comparison, Fingerprint } from '../../model/fingerprint.ts';
+import type { NodeRecord, WaitingRenewal } from '../../model/node-record.ts';
+import type { Outcome, UpdateFailureReason } from '../../model/outcome.ts';
+import type { RenewalSite } from '../../model/renewal-cause.ts';
 
 /** One attempt at an update or a renewal. The steps fill in the mutable members. */
 export interface Update extends UpdateState, Omit<UpdateRequest, 'by' | 'deadline'> {

@@ -5,14 +5,14 @@
 
 import { type ChannelCredentials, type ChannelOptions, status } from '@grpc/grpc-js';
 import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
-import { systemClock } from '../../../async/clock.js';
-import { peerClock } from '../../../async/responsive-clock.js';
-import { messageOf } from '../../../errors.js';
-import { RpcError } from '../../errors.js';
-import type { CallUnaryOptions } from '../call.js';
-import { describeCallFailure, timeoutMessage } from '../describe-failure.js';
-import { type Exchange, exchange, type Request } from './exchange.js';
-import { type OpenSocket, Transports } from './transports.js';
+import { systemClock } from '../../../async/clock.ts';
+import { peerClock } from '../../../async/responsive-clock.ts';
+import { messageOf } from '../../../errors.ts';
+import { RpcError } from '../../errors.ts';
+import type { CallUnaryOptions } from '../call.ts';
+import { describeCallFailure, timeoutMessage } from '../describe-failure.ts';
+import { type Exchange, exchange, type Request } from './exchange.ts';
+import { type OpenSocket, Transports } from './transports.ts';
 
 const minExcusingStallMs = 1000;
 

@@ -5,8 +5,8 @@ import { CompressionFilter } from '@grpc/grpc-js/build/src/compression-filter.js
 import { DEFAULT_MAX_RECEIVE_MESSAGE_LENGTH } from '@grpc/grpc-js/build/src/constants.js';
 import { getDeadlineTimeoutString } from '@grpc/grpc-js/build/src/deadline.js';
 import type { Transport } from '@grpc/grpc-js/build/src/transport.js';
-import { fromStatus, RpcError } from '../../errors.js';
-import { RequestDecoder } from '../../server/request-decoder.js';
+import { fromStatus, RpcError } from '../../errors.ts';
+import { RequestDecoder } from '../../server/request-decoder.ts';
 
 export interface Request {
   /** `/package.Service/Method`. */

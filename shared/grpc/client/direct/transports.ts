@@ -3,8 +3,8 @@
 import type { Socket } from 'node:net';
 import type { ChannelCredentials, ChannelOptions } from '@grpc/grpc-js';
 import { Http2SubchannelConnector, type Transport } from '@grpc/grpc-js/build/src/transport.js';
-import { messageOf } from '../../../errors.js';
-import { type HostPort, parseHostPort } from '../../../net/addresses.js';
+import { messageOf } from '../../../errors.ts';
+import { type HostPort, parseHostPort } from '../../../net/addresses.ts';
 
 /** Replaces the TCP connection with another byte stream. The signal is aborted when the transport is closed. */
 export type OpenSocket = (signal: AbortSignal) => Promise<Socket>;

@@ -2,18 +2,18 @@
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { until } from '../../../../cli/demo/launch/until.js';
-import { createServerTokenIssuer } from '../../../../shared/trust/server-token.js';
-import { configurationOf, modeOf } from '../../fleet/helper.js';
-import { dispose, prepareStack } from '../../fleet/stack.js';
-import { startSwarm } from '../../fleet/swarm.js';
-import type { FleetOptions } from '../../options.js';
-import { Program } from '../../process/program.js';
-import { descendantsOf, UsageMeter } from '../../process/usage.js';
-import type { ClientPlan, ClientResult } from '../../programs/bare-client.js';
-import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.js';
-import { sampleIdentity } from './calls.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { until } from '../../../../cli/demo/launch/until.ts';
+import { createServerTokenIssuer } from '../../../../shared/trust/server-token.ts';
+import { configurationOf, modeOf } from '../../fleet/helper.ts';
+import { dispose, prepareStack } from '../../fleet/stack.ts';
+import { startSwarm } from '../../fleet/swarm.ts';
+import type { FleetOptions } from '../../options.ts';
+import { Program } from '../../process/program.ts';
+import { descendantsOf, UsageMeter } from '../../process/usage.ts';
+import type { ClientPlan, ClientResult } from '../../programs/bare-client.ts';
+import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.ts';
+import { sampleIdentity } from './calls.ts';
 
 /** @param directory holds certificates and logs; removed afterwards unless `keep` is set */
 export async function runBare(directory: string, fleet: FleetOptions, keep: boolean): Promise<SideFigures> {

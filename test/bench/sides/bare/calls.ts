@@ -4,18 +4,18 @@
 import { randomBytes } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { type CallOptions, type ClientUnaryCall, Metadata, type ServiceError } from '@grpc/grpc-js';
-import { ConfigureRequest, NodeAgentServiceClient } from '../../../../shared/gen/slipway/node/v1/node.js';
-import { nodeChannelOptions } from '../../../../shared/grpc/client/channel.js';
+import { ConfigureRequest, NodeAgentServiceClient } from '../../../../shared/gen/slipway/node/v1/node.ts';
+import { nodeChannelOptions } from '../../../../shared/grpc/client/channel.ts';
 import {
   insecureNodeCredentials,
   pinnedNodeCredentials,
-} from '../../../../shared/grpc/client/node-credentials.js';
-import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.js';
-import { toDuration } from '../../../../shared/grpc/time.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { proof } from '../../../../shared/trust/proof.js';
-import { ipTarget } from '../../../support/ip-target.js';
-import { sampleInput } from '../../fleet/helper.js';
+} from '../../../../shared/grpc/client/node-credentials.ts';
+import { writeNodeMetadata } from '../../../../shared/grpc/node-metadata.ts';
+import { toDuration } from '../../../../shared/grpc/time.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { proof } from '../../../../shared/trust/proof.ts';
+import { ipTarget } from '../../../support/ip-target.ts';
+import { sampleInput } from '../../fleet/helper.ts';
 
 export interface ReportedNode {
   readonly identity: string;

@@ -3,8 +3,8 @@
 import { type ChildProcessByStdio, spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import type { Readable, Writable } from 'node:stream';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { commandOf, type HelperKind } from '../../fleet/helper.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { commandOf, type HelperKind } from '../../fleet/helper.ts';
 
 interface Coprocess {
   readonly child: ChildProcessByStdio<Writable, Readable, null>;

@@ -1,9 +1,9 @@
 // Runs exec-mode helpers for the bare client. As in the provisioner, a small separate process spawns them.
 
 import { availableParallelism } from 'node:os';
-import { Semaphore } from '../../../../shared/async/semaphore.js';
-import { commandOf, type HelperKind } from '../../fleet/helper.js';
-import { Program } from '../../process/program.js';
+import { Semaphore } from '../../../../shared/async/semaphore.ts';
+import { commandOf, type HelperKind } from '../../fleet/helper.ts';
+import { Program } from '../../process/program.ts';
 
 /** The provisioner's default `helper_concurrency`. */
 const concurrency = 2 * availableParallelism();

@@ -1,8 +1,8 @@
 // Client of the bare registry process. Queues nodes in report order and records when each reports PROVISIONED.
 
-import { Program } from '../../process/program.js';
-import type { RegistryPlan } from '../../programs/bare-registry.js';
-import type { ReportedNode } from './calls.js';
+import { Program } from '../../process/program.ts';
+import type { RegistryPlan } from '../../programs/bare-registry.ts';
+import type { ReportedNode } from './calls.ts';
 
 interface InService {
   /** Unix time in milliseconds. */

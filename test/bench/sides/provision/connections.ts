@@ -2,12 +2,12 @@
 
 import { join } from 'node:path';
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js';
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.js';
-import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { TlsFiles } from '../../../../shared/tls/tls-files.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { serviceChannelOptions } from '../../../../shared/grpc/client/channel.ts';
+import { serviceCredentials } from '../../../../shared/grpc/client/service-credentials.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { TlsFiles } from '../../../../shared/tls/tls-files.ts';
 
 type ClientClass<Client> = new (
   address: string,

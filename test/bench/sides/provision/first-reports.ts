@@ -1,14 +1,14 @@
 // Reads the time of each node's first report from discovery's events. They are read afterwards, so that the provisioner
 // is the only watcher during the measurement.
 
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
 import {
   NodeDiscoveryServiceClient,
   NodeEventType,
   type Position,
   type WatchNodesResponse,
-} from '../../../../shared/gen/slipway/discovery/v1/discovery.js';
-import { withClient } from './connections.js';
+} from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
+import { withClient } from './connections.ts';
 
 /** Returns the current position in discovery's event stream. */
 export async function currentPosition(stack: Stack, tls: boolean): Promise<Position | undefined> {

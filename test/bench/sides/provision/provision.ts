@@ -1,21 +1,21 @@
 // Runs one round of `provision`: the built discovery and provisioner services provision a swarm until all nodes are
 // confirmed.
 
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { until } from '../../../../cli/demo/launch/until.js';
-import { dispose, type EventRetention, prepareStack } from '../../fleet/stack.js';
-import { type RunningSwarm, startSwarm } from '../../fleet/swarm.js';
-import type { FleetOptions } from '../../options.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { until } from '../../../../cli/demo/launch/until.ts';
+import { dispose, type EventRetention, prepareStack } from '../../fleet/stack.ts';
+import { type RunningSwarm, startSwarm } from '../../fleet/swarm.ts';
+import type { FleetOptions } from '../../options.ts';
 import {
   AnonMemoryPeaks,
   type Components,
   descendantsOf,
   type Usage,
   UsageMeter,
-} from '../../process/usage.js';
-import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.js';
-import { currentPosition, firstReports } from './first-reports.js';
-import { readTimeline, type Timeline } from './timeline.js';
+} from '../../process/usage.ts';
+import { figuresOf, roundTimeoutMs, type SideFigures } from '../side.ts';
+import { currentPosition, firstReports } from './first-reports.ts';
+import { readTimeline, type Timeline } from './timeline.ts';
 
 export interface ProvisionFigures extends SideFigures {
   readonly runs: Timeline['runs'];

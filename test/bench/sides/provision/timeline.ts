@@ -1,16 +1,16 @@
 // Derives timings and run statistics from the provisioner's event log.
 
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { enumName } from '../../../../cli/presentation/text/enum-name.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { enumName } from '../../../../cli/presentation/text/enum-name.ts';
 import {
   type Event,
   type ListEventsResponse,
   ProvisioningEventServiceClient,
-} from '../../../../shared/gen/slipway/provisioner/v1/events.js';
-import { Outcome, Step } from '../../../../shared/gen/slipway/provisioner/v1/host.js';
-import { callUnary } from '../../../../shared/grpc/client/call.js';
-import type { Times } from '../side.js';
-import { withClient } from './connections.js';
+} from '../../../../shared/gen/slipway/provisioner/v1/events.ts';
+import { Outcome, Step } from '../../../../shared/gen/slipway/provisioner/v1/host.ts';
+import { callUnary } from '../../../../shared/grpc/client/call.ts';
+import type { Times } from '../side.ts';
+import { withClient } from './connections.ts';
 
 export class Timeline {
   /** When each node was first queued and when it was confirmed, as Unix times in milliseconds. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../support/fakes/fake-clock.js';
-import { arrivals } from './arrivals.js';
+import { FakeClock } from '../../../support/fakes/fake-clock.ts';
+import { arrivals } from './arrivals.ts';
 
 const plan = { spanMs: 10, racks: 3, rebootAfterMs: 20, leaveAfterMs: 40 };
 

@@ -1,7 +1,7 @@
 // Schedules node churn: racks arrive one after another, reboot and leave.
 
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { Plan } from '../plan.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
+import type { Plan } from '../plan.ts';
 
 export interface NodeGroup {
   arrive(): Promise<void>;

@@ -3,18 +3,18 @@
 import { mkdirSync } from 'node:fs';
 import { readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodesDirectory, swarmFlags } from '../../../../cli/demo/launch/configuration.js';
+import { nodesDirectory, swarmFlags } from '../../../../cli/demo/launch/configuration.ts';
 import {
   launch,
   ServiceEndedError,
   type ServiceProcess,
-} from '../../../../cli/demo/launch/service-process.js';
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { connect } from '../../../../client/index.js';
-import { operatorEnvironment } from '../../../support/e2e/fleet-command.js';
-import { agentFlags } from '../../../support/e2e/init-stack.js';
-import { oneInWiped } from '../plan.js';
-import type { NodeGroup } from './arrivals.js';
+} from '../../../../cli/demo/launch/service-process.ts';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { connect } from '../../../../client/index.ts';
+import { operatorEnvironment } from '../../../support/e2e/fleet-command.ts';
+import { agentFlags } from '../../../support/e2e/init-stack.ts';
+import { oneInWiped } from '../plan.ts';
+import type { NodeGroup } from './arrivals.ts';
 
 const personas = 'healthy=91,slow=3,dead=1,flapping=2,looping=1,cloned=1,lying=1';
 

@@ -1,9 +1,9 @@
 // Event subscribers that stay connected for the whole soak test. One of them stalls after its first message.
 
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
-import { Program } from '../../process/program.js';
-import { withTimeout } from '../timeout.js';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.ts';
+import { Program } from '../../process/program.ts';
+import { withTimeout } from '../timeout.ts';
 
 const readers = 9;
 const stalled = 1;

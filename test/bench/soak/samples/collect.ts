@@ -2,11 +2,11 @@
 
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Samples } from '../../../../cli/demo/launch/scrape.js';
-import type { Stack } from '../../../../cli/demo/launch/stack.js';
-import { footprintOf } from '../../../fleets/personas/footprint.js';
-import { descendantsOf } from '../../process/usage.js';
-import type { Figures } from './sample.js';
+import type { Samples } from '../../../../cli/demo/launch/scrape.ts';
+import type { Stack } from '../../../../cli/demo/launch/stack.ts';
+import { footprintOf } from '../../../fleets/personas/footprint.ts';
+import { descendantsOf } from '../../process/usage.ts';
+import type { Figures } from './sample.ts';
 
 export const services = ['discovery', 'provisioner'] as const;
 

@@ -2,9 +2,9 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { FakeClock } from '../../../support/fakes/fake-clock.js';
-import type { Sample } from './sample.js';
-import { sampling } from './sampling.js';
+import { FakeClock } from '../../../support/fakes/fake-clock.ts';
+import type { Sample } from './sample.ts';
+import { sampling } from './sampling.ts';
 
 function scratchFile(): string {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-sampling-'));

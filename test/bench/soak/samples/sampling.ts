@@ -1,9 +1,9 @@
 // Takes samples at a fixed interval and appends each to a file, so that a running test can be inspected.
 
 import { appendFileSync } from 'node:fs';
-import { type Clock, sleep } from '../../../../shared/async/clock.js';
-import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.js';
-import { type Figures, formatSample, type Sample } from './sample.js';
+import { type Clock, sleep } from '../../../../shared/async/clock.ts';
+import type { LagReport } from '../../../fleets/subscribers/subscriber-pool.ts';
+import { type Figures, formatSample, type Sample } from './sample.ts';
 
 export interface SamplingOptions {
   readonly durationMs: number;

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { checkFlatness, minReadings, type Tolerance } from './flatness.js';
+import { checkFlatness, minReadings, type Tolerance } from './flatness.ts';
 
 const durationMs = 40_000;
 

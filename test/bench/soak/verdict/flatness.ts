@@ -1,7 +1,7 @@
 // Decides whether a figure is flat: its median in the last quarter of the test is no worse than in the second quarter,
 // within a tolerance. The first quarter is the warm-up.
 
-import { median } from '../../statistics.js';
+import { median } from '../../statistics.ts';
 
 export interface Reading {
   /** Time since the start of the test. */

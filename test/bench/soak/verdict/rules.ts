@@ -1,7 +1,7 @@
 // Lists the figures that must stay flat during a soak test, with their tolerances.
 
-import { historyGrowthMiB } from '../plan.js';
-import type { Tolerance } from './flatness.js';
+import { historyGrowthMiB } from '../plan.ts';
+import type { Tolerance } from './flatness.ts';
 
 export interface Rule extends Tolerance {
   readonly figure: string;

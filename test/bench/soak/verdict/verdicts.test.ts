@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { rulesOf } from './rules.js';
-import { formatTable, isFlat, verdictsOf } from './verdicts.js';
+import { rulesOf } from './rules.ts';
+import { formatTable, isFlat, verdictsOf } from './verdicts.ts';
 
 const durationMs = 40_000;
 const rules = [

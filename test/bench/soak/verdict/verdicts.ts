@@ -1,9 +1,9 @@
 // Applies the rules to a soak test's samples and formats the verdicts.
 
-import { rounded } from '../../statistics.js';
-import type { Sample } from '../samples/sample.js';
-import { checkFlatness, type Finding } from './flatness.js';
-import type { Rule } from './rules.js';
+import { rounded } from '../../statistics.ts';
+import type { Sample } from '../samples/sample.ts';
+import { checkFlatness, type Finding } from './flatness.ts';
+import type { Rule } from './rules.ts';
 
 export interface RuleResult extends Finding {
   readonly rule: Rule;

@@ -1,21 +1,21 @@
 // An admin's calls of the change operation. Each advances time until it has an answer, or until its process is killed.
 
 import { expect } from 'vitest';
-import type { Publishing } from '../../../../services/provisioner/api/revision-service.js';
-import { ControlError } from '../../../../services/provisioner/model/control-error.js';
-import type { NodeSelection } from '../../../../services/provisioner/model/node-selection.js';
-import { SelectionError } from '../../../../services/provisioner/monitoring/selection/selector.js';
-import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.js';
+import type { Publishing } from '../../../../services/provisioner/api/revision-service.ts';
+import { ControlError } from '../../../../services/provisioner/model/control-error.ts';
+import type { NodeSelection } from '../../../../services/provisioner/model/node-selection.ts';
+import { SelectionError } from '../../../../services/provisioner/monitoring/selection/selector.ts';
+import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.ts';
 import type {
   ChangeHistory,
   ListedChange,
-} from '../../../../services/provisioner/updates/changes/change-history.js';
-import { raceAbort } from '../../../../shared/async/clock.js';
-import type { Simulation } from '../../simulation/simulation.js';
-import { bundleOf, type Revision } from './content.js';
-import { type Intent, type Ledger, nameOf } from './ledger.js';
-import { checkReview, reviewOf } from './review-rules.js';
-import { checkUndoTarget, expectsAdvice, newlyFrozen } from './undo-rules.js';
+} from '../../../../services/provisioner/updates/changes/change-history.ts';
+import { raceAbort } from '../../../../shared/async/clock.ts';
+import type { Simulation } from '../../simulation/simulation.ts';
+import { bundleOf, type Revision } from './content.ts';
+import { type Intent, type Ledger, nameOf } from './ledger.ts';
+import { checkReview, reviewOf } from './review-rules.ts';
+import { checkUndoTarget, expectsAdvice, newlyFrozen } from './undo-rules.ts';
 
 export interface ApplyOptions extends Partial<ChangeOptions> {
   /** Repeats an earlier call. */

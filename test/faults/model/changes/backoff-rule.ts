@@ -1,8 +1,8 @@
 // Checks that a new machine whose content has failed is tried again soon after its content changes.
 
-import type { Simulation } from '../../simulation/simulation.js';
-import { hasProfile, isSame } from './content.js';
-import type { Ledger } from './ledger.js';
+import type { Simulation } from '../../simulation/simulation.ts';
+import { hasProfile, isSame } from './content.ts';
+import type { Ledger } from './ledger.ts';
 
 /** Well below the shortest backoff. */
 const maxWaitSeconds = 20;

@@ -1,7 +1,7 @@
 // The site's profiles and its helper: what a revision gives each node, and which content fails on it.
 
 import { join } from 'node:path';
-import type { Bundle } from '../../../../services/provisioner/content/profiles/bundle.js';
+import type { Bundle } from '../../../../services/provisioner/content/profiles/bundle.ts';
 
 export const profileNames = ['cache', 'db', 'web'] as const;
 /** The first revision lacks these. Until a revision has them, `mail*` waits, and the helper serves `legacy*`. */

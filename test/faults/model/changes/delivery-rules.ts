@@ -1,9 +1,9 @@
 // Checks each update as it is sent: its first node, its batch, its scope, its review, and that its node is not frozen.
 
-import { isSame, profileOf } from './content.js';
-import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
-import { hasMissedEarlierChange } from './return-rule.js';
-import { checkReviewedUpdate } from './review-rules.js';
+import { isSame, profileOf } from './content.ts';
+import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.ts';
+import { hasMissedEarlierChange } from './return-rule.ts';
+import { checkReviewedUpdate } from './review-rules.ts';
 
 /** Call it before the ledger has the delivery. */
 export function checkUpdate(ledger: Ledger, delivery: Delivery, change: Intent): void {

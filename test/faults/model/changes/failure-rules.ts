@@ -1,9 +1,9 @@
 // Checks that every failure that a node reports about the content counts: a rejected payload, a failed hook, and the first
 // configuration of a waiting machine that the review listed.
 
-import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import { failsOn, isRejected } from './content.js';
-import { type Delivery, type Intent, type Ledger, nameOf, resultLagMs } from './ledger.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.ts';
+import { failsOn, isRejected } from './content.ts';
+import { type Delivery, type Intent, type Ledger, nameOf, resultLagMs } from './ledger.ts';
 
 /** Call it when a waiting machine has a result. Its change must still be running, unless it has a reason to end. */
 export function checkAwaited(ledger: Ledger, delivery: Delivery, change: Intent): void {

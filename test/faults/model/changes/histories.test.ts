@@ -2,8 +2,8 @@
 // CHANGE_SEEDS and CHANGE_FIRST_SEED select the histories.
 
 import { afterAll, expect, test } from 'vitest';
-import { playHistory } from './history.js';
-import { type Situation, situations } from './situations.js';
+import { playHistory } from './history.ts';
+import { type Situation, situations } from './situations.ts';
 
 const { CHANGE_SEEDS, CHANGE_FIRST_SEED = '1' } = process.env;
 const isGate = CHANGE_SEEDS === undefined;

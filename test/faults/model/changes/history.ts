@@ -1,10 +1,10 @@
 // Plays a random history of edits, commands, machines and faults.
 
-import type { Random } from '../../../../shared/async/random.js';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
-import type { ApplyOptions } from './admin.js';
-import { firstRevision, type ProfileName, profileNames, profileOf, type Revision } from './content.js';
-import { Scene } from './scene.js';
+import type { Random } from '../../../../shared/async/random.ts';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import type { ApplyOptions } from './admin.ts';
+import { firstRevision, type ProfileName, profileNames, profileOf, type Revision } from './content.ts';
+import { Scene } from './scene.ts';
 
 const firstNodes = ['cache1', 'db1', 'db2', 'web1', 'web2', 'web3'] as const;
 const laterNodes = ['web4', 'cache2', 'db3'] as const;

@@ -1,8 +1,8 @@
 // Kills the driver of a failing change after each of its writes in turn, including those of its automatic undo.
 
 import { expect, test } from 'vitest';
-import { firstRevision } from './content.js';
-import { Scene } from './scene.js';
+import { firstRevision } from './content.ts';
+import { Scene } from './scene.ts';
 
 test('a failing change is undone after a kill at any write of the change', async () => {
   await killAtEachWrite('changes', false);

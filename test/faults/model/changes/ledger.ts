@@ -1,11 +1,11 @@
 // Records what was asked of the site, and what reached its nodes. The rules judge the product from this record alone.
 // Times are monotonic milliseconds.
 
-import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.js';
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { DirectoryDisk } from '../../simulation/directory-disk.js';
-import { type Content, contentOf, paths, type Revision } from './content.js';
-import type { Situation } from './situations.js';
+import type { ChangeOptions } from '../../../../services/provisioner/updates/changes/change.ts';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { DirectoryDisk } from '../../simulation/directory-disk.ts';
+import { type Content, contentOf, paths, type Revision } from './content.ts';
+import type { Situation } from './situations.ts';
 
 /** What the admin has seen before applying a change. */
 export interface Review {

@@ -1,18 +1,18 @@
 // Enters the site's writes, events, deliveries and hook runs in the ledger, and applies the rules to each.
 
-import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import { type Change, changeSchema } from '../../../../services/provisioner/updates/changes/change.js';
+import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.ts';
+import { type Change, changeSchema } from '../../../../services/provisioner/updates/changes/change.ts';
 import {
   changeIdOf,
   historySchema,
-} from '../../../../services/provisioner/updates/revisions/revision-store.js';
-import { type Rollout, rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import { type Content, failsOn, isRejected, isSame, profileOf } from './content.js';
-import { checkUpdate, isFrozen } from './delivery-rules.js';
-import { checkAwaited } from './failure-rules.js';
-import { type Delivery, type Intent, type Ledger, nameOf } from './ledger.js';
-import { checkAutomaticUndo, checkMissingUndo, checkUndoTarget } from './undo-rules.js';
+} from '../../../../services/provisioner/updates/revisions/revision-store.ts';
+import { type Rollout, rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { type Content, failsOn, isRejected, isSame, profileOf } from './content.ts';
+import { checkUpdate, isFrozen } from './delivery-rules.ts';
+import { checkAwaited } from './failure-rules.ts';
+import { type Delivery, type Intent, type Ledger, nameOf } from './ledger.ts';
+import { checkAutomaticUndo, checkMissingUndo, checkUndoTarget } from './undo-rules.ts';
 
 export class Observer {
   /** Each change and rollout as it was last written. */

@@ -1,10 +1,10 @@
 // Checks a site that has come to rest: the nodes have the latest change, and each publication has its events.
 
-import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import { failsOn, hasProfile, isSame } from './content.js';
-import { mayHaveWithdrawn } from './delivery-rules.js';
-import { type Delivery, type Intent, type Ledger, nameOf, resultLagMs } from './ledger.js';
-import { isUnreviewed } from './review-rules.js';
+import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.ts';
+import { failsOn, hasProfile, isSame } from './content.ts';
+import { mayHaveWithdrawn } from './delivery-rules.ts';
+import { type Delivery, type Intent, type Ledger, nameOf, resultLagMs } from './ledger.ts';
+import { isUnreviewed } from './review-rules.ts';
 
 /** Checks the disks, unless a failure, an operator or a fault may have ended the latest change early. */
 export function checkLatestChange(ledger: Ledger, resultOf: (id: string) => string | undefined): void {

@@ -2,15 +2,15 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect } from 'vitest';
-import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import { isOfEnrolledNode } from '../../../../shared/model/empty-store.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { copyStores, restoreStores, type Stores } from '../../simulation/restore.js';
-import type { RestoreKind } from '../renewal/backups.js';
-import { complete } from '../renewal/scene.js';
-import type { ApplyOptions } from './admin.js';
-import { type Content, firstRevision, type ProfileName, type Revision } from './content.js';
-import { Scene, type SceneOptions } from './scene.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.ts';
+import { isOfEnrolledNode } from '../../../../shared/model/empty-store.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { copyStores, restoreStores, type Stores } from '../../simulation/restore.ts';
+import type { RestoreKind } from '../renewal/backups.ts';
+import { complete } from '../renewal/scene.ts';
+import type { ApplyOptions } from './admin.ts';
+import { type Content, firstRevision, type ProfileName, type Revision } from './content.ts';
+import { Scene, type SceneOptions } from './scene.ts';
 
 export interface Backup {
   readonly stores: Stores;

@@ -2,14 +2,14 @@
 // RESTORE_SEEDS and RESTORE_FIRST_SEED select the histories.
 
 import { describe, expect, test } from 'vitest';
-import type { Random } from '../../../../shared/async/random.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
-import { pick } from '../renewal/actions.js';
-import { restoreKinds } from '../renewal/backups.js';
-import { complete } from '../renewal/scene.js';
-import { contentOf, profileNames } from './content.js';
-import { type Backup, checkInMs, RestoredSite } from './restored-site.js';
+import type { Random } from '../../../../shared/async/random.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { pick } from '../renewal/actions.ts';
+import { restoreKinds } from '../renewal/backups.ts';
+import { complete } from '../renewal/scene.ts';
+import { contentOf, profileNames } from './content.ts';
+import { type Backup, checkInMs, RestoredSite } from './restored-site.ts';
 
 const { RESTORE_SEEDS, RESTORE_FIRST_SEED = '1' } = process.env;
 const seeds = Array.from(

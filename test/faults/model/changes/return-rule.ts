@@ -3,8 +3,8 @@
 // For example, change 1 edits `db` while db1 is off, and change 2 fails and is undone. db1 must end with the content of
 // change 1, whether it returns before, during or after change 2, and whether or not change 2 had other content for it.
 
-import { failsOn } from './content.js';
-import { type Intent, type Ledger, nameOf } from './ledger.js';
+import { failsOn } from './content.ts';
+import { type Intent, type Ledger, nameOf } from './ledger.ts';
 
 /** Call it when the site is at rest, and every node has had time to catch up. */
 export function checkReturnedNodes(ledger: Ledger): void {

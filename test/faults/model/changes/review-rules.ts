@@ -1,8 +1,8 @@
 // Checks that a change updates exactly the nodes that its review showed, and the machines that arrive meanwhile.
 
-import type { ChangePage } from '../../../../services/provisioner/updates/changes/change-plan.js';
-import { hasProfile, isSame, isServedByHelper, type Revision } from './content.js';
-import { type Delivery, type Intent, type Ledger, nameOf, type Review, resultLagMs } from './ledger.js';
+import type { ChangePage } from '../../../../services/provisioner/updates/changes/change-plan.ts';
+import { hasProfile, isSame, isServedByHelper, type Revision } from './content.ts';
+import { type Delivery, type Intent, type Ledger, nameOf, type Review, resultLagMs } from './ledger.ts';
 
 type Draft = Pick<Intent, 'id' | 'revision' | 'scope'>;
 

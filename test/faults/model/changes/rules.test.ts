@@ -2,11 +2,11 @@
 // throughout.
 
 import { describe, expect, test } from 'vitest';
-import { Operator } from '../renewal/operator.js';
-import { firstRevision } from './content.js';
-import { reloadMs } from './ledger.js';
-import { Scene } from './scene.js';
-import { apply, applyAndSettle, configsOf, listed, only } from './script.js';
+import { Operator } from '../renewal/operator.ts';
+import { firstRevision } from './content.ts';
+import { reloadMs } from './ledger.ts';
+import { Scene } from './scene.ts';
+import { apply, applyAndSettle, configsOf, listed, only } from './script.ts';
 
 const nodes = ['db1', 'web1', 'web2'];
 const badWeb = { web: 'web 1 is bad' };

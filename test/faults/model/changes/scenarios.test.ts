@@ -1,10 +1,10 @@
 // Scripts the cases of changes that random histories rarely reach. The histories' rules apply throughout.
 
 import { describe, expect, test } from 'vitest';
-import { firstRevision, type Revision } from './content.js';
-import { reloadMs } from './ledger.js';
-import { Scene } from './scene.js';
-import { apply, applyAndSettle, configsOf, listed, only } from './script.js';
+import { firstRevision, type Revision } from './content.ts';
+import { reloadMs } from './ledger.ts';
+import { Scene } from './scene.ts';
+import { apply, applyAndSettle, configsOf, listed, only } from './script.ts';
 
 const nodes = ['db1', 'web1', 'web2'];
 const badWeb = { web: 'web 1 is bad' };

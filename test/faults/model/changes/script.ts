@@ -1,10 +1,10 @@
 // The steps that scripted scenarios share.
 
 import { expect } from 'vitest';
-import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import type { ApplyOptions } from './admin.js';
-import { firstRevision, type Revision } from './content.js';
-import type { Scene } from './scene.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.ts';
+import type { ApplyOptions } from './admin.ts';
+import { firstRevision, type Revision } from './content.ts';
+import type { Scene } from './scene.ts';
 
 export function only(name: string): ApplyOptions {
   return { filter: { selection: { match: name }, names: [name] } };

@@ -1,10 +1,10 @@
 // Checks the revision to which an undo goes back, that an automatic undo happens exactly when it should, and that
 // each change names what it takes back or brings back.
 
-import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.js';
-import { failsOn, hasProfile, isSame, isServedByHelper, profileOf, type Revision } from './content.js';
-import { reportedFailures } from './failure-rules.js';
-import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.js';
+import type { ListedChange } from '../../../../services/provisioner/updates/changes/change-history.ts';
+import { failsOn, hasProfile, isSame, isServedByHelper, profileOf, type Revision } from './content.ts';
+import { reportedFailures } from './failure-rules.ts';
+import { type Delivery, type Intent, type Ledger, nameOf, reloadMs } from './ledger.ts';
 
 const wouldFreeze = 'the replaced revision would defer a configured node';
 

@@ -3,12 +3,12 @@
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { openKeyedJournal } from '../../../../services/provisioner/state/store/local/keyed-journal.js';
-import { openRecordJournal } from '../../../../services/provisioner/state/store/local/record-journal.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { size } from '../../../fleets/sizes.js';
-import { temporaryDirectory } from '../../../support/temporary-directory.js';
-import { churn } from './churn.js';
+import { openKeyedJournal } from '../../../../services/provisioner/state/store/local/keyed-journal.ts';
+import { openRecordJournal } from '../../../../services/provisioner/state/store/local/record-journal.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { size } from '../../../fleets/sizes.ts';
+import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { churn } from './churn.ts';
 
 const machines = size('EPHEMERAL_NODES', 150);
 

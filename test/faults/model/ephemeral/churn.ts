@@ -1,8 +1,8 @@
 // Lets waves of ephemeral machines enrol and vanish, each wave with its own limited token.
 
 import { expect } from 'vitest';
-import type { SimulationOptions } from '../../simulation/simulation.js';
-import { dayMs, EphemeralSite, hourMs, minuteMs } from './site.js';
+import type { SimulationOptions } from '../../simulation/simulation.ts';
+import { dayMs, EphemeralSite, hourMs, minuteMs } from './site.ts';
 
 type Stores = NonNullable<SimulationOptions['stores']>;
 

@@ -1,11 +1,11 @@
 // Tests which ephemeral names are forgotten, and what happens to their machines afterwards.
 
 import { expect, test } from 'vitest';
-import { parseFingerprint } from '../../../../shared/trust/node-key.js';
-import { Operator } from '../renewal/operator.js';
-import type { RolloutMonitor } from '../renewal/rollout-monitor.js';
-import { complete } from '../renewal/scene.js';
-import { EphemeralSite, hourMs, minuteMs } from './site.js';
+import { parseFingerprint } from '../../../../shared/trust/node-key.ts';
+import { Operator } from '../renewal/operator.ts';
+import type { RolloutMonitor } from '../renewal/rollout-monitor.ts';
+import { complete } from '../renewal/scene.ts';
+import { EphemeralSite, hourMs, minuteMs } from './site.ts';
 
 test('forgets a silent name with all its data, and gives it to another machine', async () => {
   const site = await EphemeralSite.open();

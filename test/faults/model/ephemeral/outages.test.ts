@@ -2,8 +2,8 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, test } from 'vitest';
-import type { DatabaseHealth } from '../../../../services/provisioner/state/store/database-health.js';
-import { dayMs, EphemeralSite, hourMs, minuteMs } from './site.js';
+import type { DatabaseHealth } from '../../../../services/provisioner/state/store/database-health.ts';
+import { dayMs, EphemeralSite, hourMs, minuteMs } from './site.ts';
 
 type Database = { -readonly [Key in keyof DatabaseHealth]: DatabaseHealth[Key] };
 

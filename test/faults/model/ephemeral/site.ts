@@ -1,12 +1,12 @@
 // A simulated site with ephemeral nodes, and one permanent node whose check-ins show that the site can be reached.
 
-import { readBinding } from '../../../../services/provisioner/identity/bindings/bindings.js';
-import type { Binding } from '../../../../services/provisioner/model/binding.js';
-import type { NewProvisioningToken } from '../../../../shared/trust/mint-provisioning-token.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import type { SimulatedNode } from '../../simulation/node.js';
-import { Simulation, type SimulationOptions } from '../../simulation/simulation.js';
-import { SimulatedStorage } from '../../simulation/storage.js';
+import { readBinding } from '../../../../services/provisioner/identity/bindings/bindings.ts';
+import type { Binding } from '../../../../services/provisioner/model/binding.ts';
+import type { NewProvisioningToken } from '../../../../shared/trust/mint-provisioning-token.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import type { SimulatedNode } from '../../simulation/node.ts';
+import { Simulation, type SimulationOptions } from '../../simulation/simulation.ts';
+import { SimulatedStorage } from '../../simulation/storage.ts';
 
 export const minuteMs = 60_000;
 export const hourMs = 60 * minuteMs;

@@ -1,16 +1,16 @@
 // The operator's commands and the faults that a history is made of.
 
-import { ControlError } from '../../../../services/provisioner/model/control-error.js';
-import type { Random } from '../../../../shared/async/random.js';
-import { oneOf } from '../../../fleets/personas/seeded-random.js';
-import { memberNames } from '../../simulation/cluster.js';
-import type { DiskImage } from '../../simulation/directory-disk.js';
-import { type Backup, type RestoreKind, restoreBackup, restoreKinds, takeBackup } from './backups.js';
-import { localEdit } from './disk.js';
-import type { NodeMonitor } from './node-monitor.js';
-import { paths, proxyCertificates, tlsDirectories } from './paths.js';
-import type { Scene } from './scene.js';
-import { minuteMs, secretPrefix, type Version } from './site-configuration.js';
+import { ControlError } from '../../../../services/provisioner/model/control-error.ts';
+import type { Random } from '../../../../shared/async/random.ts';
+import { oneOf } from '../../../fleets/personas/seeded-random.ts';
+import { memberNames } from '../../simulation/cluster.ts';
+import type { DiskImage } from '../../simulation/directory-disk.ts';
+import { type Backup, type RestoreKind, restoreBackup, restoreKinds, takeBackup } from './backups.ts';
+import { localEdit } from './disk.ts';
+import type { NodeMonitor } from './node-monitor.ts';
+import { paths, proxyCertificates, tlsDirectories } from './paths.ts';
+import type { Scene } from './scene.ts';
+import { minuteMs, secretPrefix, type Version } from './site-configuration.ts';
 
 /** The states that a history can go back to. */
 export interface Saved {

@@ -3,11 +3,11 @@
 import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { copyStores, restoreStores, type Stores } from '../../simulation/restore.js';
-import { missedRotations } from './disk.js';
-import type { KnownDeliveries, NodeMonitor } from './node-monitor.js';
-import type { Scene } from './scene.js';
-import type { Version } from './site-configuration.js';
+import { copyStores, restoreStores, type Stores } from '../../simulation/restore.ts';
+import { missedRotations } from './disk.ts';
+import type { KnownDeliveries, NodeMonitor } from './node-monitor.ts';
+import type { Scene } from './scene.ts';
+import type { Version } from './site-configuration.ts';
 
 /**
  * - `forced`: `slipway restore --force` over the site, which also brings back the profiles.

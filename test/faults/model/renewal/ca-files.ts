@@ -1,10 +1,10 @@
 // The site's copies of the CA approvals, which `slipway ca rotate` writes beside each CA's key.
 
-import { saveApproval } from '../../../../cli/site/ca/approvals.js';
-import { filesOfCa } from '../../../../cli/site/file-table.js';
-import type { ProvisionerConfig } from '../../../../services/provisioner/config.js';
-import { DirectoryDisk, memoryDirectory } from '../../simulation/directory-disk.js';
-import { defaultSettings } from '../../simulation/provisioner.js';
+import { saveApproval } from '../../../../cli/site/ca/approvals.ts';
+import { filesOfCa } from '../../../../cli/site/file-table.ts';
+import type { ProvisionerConfig } from '../../../../services/provisioner/config.ts';
+import { DirectoryDisk, memoryDirectory } from '../../simulation/directory-disk.ts';
+import { defaultSettings } from '../../simulation/provisioner.ts';
 
 export type CaKind = 'TLS_CERTIFICATE' | 'SSH_HOST_CERTIFICATE';
 

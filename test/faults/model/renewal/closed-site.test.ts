@@ -2,18 +2,18 @@
 
 import { generateKeyPairSync, randomUUID, X509Certificate } from 'node:crypto';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
-import { sshPublicKeyOf } from '../../../../services/provisioner/content/certificates/ssh-authority.js';
-import { sshAuthorityOf } from '../../../../services/provisioner/model/ca-approvals.js';
-import * as runIds from '../../../../services/provisioner/model/run-id.js';
-import { diagnose } from '../../../../services/provisioner/monitoring/diagnosis/diagnose.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { quietSite } from '../../../support/diagnosis.js';
-import { FakeClock } from '../../../support/fakes/fake-clock.js';
-import { newAuthority } from '../../simulation/issuer.js';
-import { Simulation, type SimulationOptions } from '../../simulation/simulation.js';
-import { SimulatedStorage } from '../../simulation/storage.js';
-import { complete } from './scene.js';
-import { hourMs, minuteMs } from './site-configuration.js';
+import { sshPublicKeyOf } from '../../../../services/provisioner/content/certificates/ssh-authority.ts';
+import { sshAuthorityOf } from '../../../../services/provisioner/model/ca-approvals.ts';
+import * as runIds from '../../../../services/provisioner/model/run-id.ts';
+import { diagnose } from '../../../../services/provisioner/monitoring/diagnosis/diagnose.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { quietSite } from '../../../support/diagnosis.ts';
+import { FakeClock } from '../../../support/fakes/fake-clock.ts';
+import { newAuthority } from '../../simulation/issuer.ts';
+import { Simulation, type SimulationOptions } from '../../simulation/simulation.ts';
+import { SimulatedStorage } from '../../simulation/storage.ts';
+import { complete } from './scene.ts';
+import { hourMs, minuteMs } from './site-configuration.ts';
 
 const unreported = { installation: undefined, installationDigest: undefined, factsDigest: undefined };
 

@@ -3,13 +3,13 @@
 import { createPrivateKey, createPublicKey, hash, type KeyObject, X509Certificate } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { decodeJwt } from 'jose';
-import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.js';
-import type { DirectoryDisk } from '../../simulation/directory-disk.js';
-import { stateDirectory } from '../../simulation/linux-machine.js';
-import type { SimulatedNode } from '../../simulation/node.js';
-import type { CaKind } from './ca-files.js';
-import { paths, tlsDirectories } from './paths.js';
-import type { SiteConfiguration } from './site-configuration.js';
+import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.ts';
+import type { DirectoryDisk } from '../../simulation/directory-disk.ts';
+import { stateDirectory } from '../../simulation/linux-machine.ts';
+import type { SimulatedNode } from '../../simulation/node.ts';
+import type { CaKind } from './ca-files.ts';
+import { paths, tlsDirectories } from './paths.ts';
+import type { SiteConfiguration } from './site-configuration.ts';
 
 /** A local edit appends this, so that the delivered content stays recognisable. */
 export const localEdit = ' # edited';

@@ -3,14 +3,14 @@
 // RENEWAL_SEEDS and RENEWAL_FIRST_SEED select the histories. RENEWAL_SKIP omits actions, such as "revert,restore".
 
 import { afterAll, expect, test } from 'vitest';
-import type { Random } from '../../../../shared/async/random.js';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
-import { playHistory } from './history.js';
-import { expectPlannedRollout, expectRecovery } from './recovery.js';
-import { openScene, type Scene } from './scene.js';
-import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
-import { SituationCounts } from './situations.js';
-import { type Theme, themes } from './themes.js';
+import type { Random } from '../../../../shared/async/random.ts';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { playHistory } from './history.ts';
+import { expectPlannedRollout, expectRecovery } from './recovery.ts';
+import { openScene, type Scene } from './scene.ts';
+import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.ts';
+import { SituationCounts } from './situations.ts';
+import { type Theme, themes } from './themes.ts';
 
 const { RENEWAL_SEEDS, RENEWAL_FIRST_SEED = '1' } = process.env;
 const isGate = RENEWAL_SEEDS === undefined;

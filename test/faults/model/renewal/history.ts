@@ -1,11 +1,11 @@
 // Plays a random history of operator commands and faults.
 
-import type { Random } from '../../../../shared/async/random.js';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.js';
-import { type ActionName, actions, pick, type Saved, type Step } from './actions.js';
-import type { Scene } from './scene.js';
-import { minuteMs } from './site-configuration.js';
-import { type Interruption, type Sequence, type Theme, usualWeights } from './themes.js';
+import type { Random } from '../../../../shared/async/random.ts';
+import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { type ActionName, actions, pick, type Saved, type Step } from './actions.ts';
+import type { Scene } from './scene.ts';
+import { minuteMs } from './site-configuration.ts';
+import { type Interruption, type Sequence, type Theme, usualWeights } from './themes.ts';
 
 const steps = 16;
 const pausesMs = [0, 300, 3_000, 20_000, minuteMs, 2 * minuteMs, 6 * minuteMs, 40 * minuteMs] as const;

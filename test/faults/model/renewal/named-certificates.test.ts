@@ -2,13 +2,13 @@
 
 import { createPrivateKey, generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { FakeClock } from '../../../support/fakes/fake-clock.js';
-import { newAuthority } from '../../simulation/issuer.js';
-import { Simulation } from '../../simulation/simulation.js';
-import { SimulatedStorage } from '../../simulation/storage.js';
-import { complete } from './scene.js';
-import { hourMs, minuteMs } from './site-configuration.js';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { FakeClock } from '../../../support/fakes/fake-clock.ts';
+import { newAuthority } from '../../simulation/issuer.ts';
+import { Simulation } from '../../simulation/simulation.ts';
+import { SimulatedStorage } from '../../simulation/storage.ts';
+import { complete } from './scene.ts';
+import { hourMs, minuteMs } from './site-configuration.ts';
 
 const plain = { directory: '/plain', lifetime: '9h' };
 const short = { bundle: '/short.pem', lifetime: '1h' };

@@ -1,17 +1,17 @@
 // Checks the rules that hold at all times: a node receives only what an operator requested or the site granted.
 
 import { decodeJwt } from 'jose';
-import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import type { Report } from '../../../../shared/agent/reports/report.js';
-import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.js';
-import type { DirectoryDisk } from '../../simulation/directory-disk.js';
-import type { SimulatedNode } from '../../simulation/node.js';
-import type { Simulation } from '../../simulation/simulation.js';
-import { localEdit, parseCertificate, readCertificate } from './disk.js';
-import { certificatePaths, paths } from './paths.js';
-import { minuteMs, type SiteConfiguration, secretPrefix, type Version } from './site-configuration.js';
-import type { Situation } from './situations.js';
-import { firewallFailure, type Workload } from './workload.js';
+import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.ts';
+import type { Report } from '../../../../shared/agent/reports/report.ts';
+import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.ts';
+import type { DirectoryDisk } from '../../simulation/directory-disk.ts';
+import type { SimulatedNode } from '../../simulation/node.ts';
+import type { Simulation } from '../../simulation/simulation.ts';
+import { localEdit, parseCertificate, readCertificate } from './disk.ts';
+import { certificatePaths, paths } from './paths.ts';
+import { minuteMs, type SiteConfiguration, secretPrefix, type Version } from './site-configuration.ts';
+import type { Situation } from './situations.ts';
+import { firewallFailure, type Workload } from './workload.ts';
 
 /** An ephemeral name may be forgotten after this much silence. */
 export const ephemeralMs = 30 * minuteMs;

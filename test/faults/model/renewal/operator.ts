@@ -1,23 +1,23 @@
 // An operator's commands to one provisioner process, with the real planner and rollout engine.
 
-import { ControlError } from '../../../../services/provisioner/model/control-error.js';
-import type { UpdateRequest } from '../../../../services/provisioner/model/event.js';
-import { formatFingerprint } from '../../../../services/provisioner/model/fingerprint.js';
-import type { Member } from '../../../../services/provisioner/model/member.js';
-import { rolloutCaller } from '../../../../services/provisioner/model/rollout-caller.js';
-import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.js';
+import { ControlError } from '../../../../services/provisioner/model/control-error.ts';
+import type { UpdateRequest } from '../../../../services/provisioner/model/event.ts';
+import { formatFingerprint } from '../../../../services/provisioner/model/fingerprint.ts';
+import type { Member } from '../../../../services/provisioner/model/member.ts';
+import { rolloutCaller } from '../../../../services/provisioner/model/rollout-caller.ts';
+import type { PlanPage } from '../../../../services/provisioner/updates/plan/planner.ts';
 import type {
   RolloutContext,
   RolloutFleet,
-} from '../../../../services/provisioner/updates/rollouts/context.js';
-import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
-import { raceAbort } from '../../../../shared/async/clock.js';
-import type { Identity } from '../../../../shared/model/identity.js';
-import { productVersion } from '../../../../shared/telemetry/version.js';
-import type { SimulatedProvisioner } from '../../simulation/provisioner.js';
-import type { Simulation } from '../../simulation/simulation.js';
-import type { CaFiles, CaKind } from './ca-files.js';
-import type { RolloutMonitor } from './rollout-monitor.js';
+} from '../../../../services/provisioner/updates/rollouts/context.ts';
+import { type RolloutRequest, Rollouts } from '../../../../services/provisioner/updates/rollouts/rollouts.ts';
+import { raceAbort } from '../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import { productVersion } from '../../../../shared/telemetry/version.ts';
+import type { SimulatedProvisioner } from '../../simulation/provisioner.ts';
+import type { Simulation } from '../../simulation/simulation.ts';
+import type { CaFiles, CaKind } from './ca-files.ts';
+import type { RolloutMonitor } from './rollout-monitor.ts';
 
 const by = 'operator';
 const waitMs = 600_000;

@@ -2,17 +2,17 @@
 
 import { readFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { loadBundle } from '../../../../services/provisioner/content/profiles/bundle.js';
+import { loadBundle } from '../../../../services/provisioner/content/profiles/bundle.ts';
 import {
   ProfileSource,
   type ProfileSourceOptions,
-} from '../../../../services/provisioner/content/profiles/profile-source.js';
-import { StoredSecrets } from '../../../../services/provisioner/content/profiles/secrets/stored-secrets.js';
-import type { KeyedStore } from '../../../../services/provisioner/state/store/keyed-store.js';
-import { PublishedOrigin } from '../../../../services/provisioner/updates/revisions/published-origin.js';
-import { RevisionStore } from '../../../../services/provisioner/updates/revisions/revision-store.js';
-import { withoutSecrets } from '../../../../shared/model/profiles-revision.js';
-import type { Simulation } from '../../simulation/simulation.js';
+} from '../../../../services/provisioner/content/profiles/profile-source.ts';
+import { StoredSecrets } from '../../../../services/provisioner/content/profiles/secrets/stored-secrets.ts';
+import type { KeyedStore } from '../../../../services/provisioner/state/store/keyed-store.ts';
+import { PublishedOrigin } from '../../../../services/provisioner/updates/revisions/published-origin.ts';
+import { RevisionStore } from '../../../../services/provisioner/updates/revisions/revision-store.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import type { Simulation } from '../../simulation/simulation.ts';
 
 /** @typeParam Content describes what a revision gives the nodes */
 export class PublishedProfiles<Content> {

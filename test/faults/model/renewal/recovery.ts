@@ -2,15 +2,15 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { expect } from 'vitest';
-import { conditionOf } from '../../../../services/provisioner/model/node-condition.js';
-import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.js';
-import { summaryOf } from '../../../../services/provisioner/state/records/summary.js';
-import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
-import { reopen } from './actions.js';
-import { type DiskTruth, digestOfFiles, missedRotations, readDisk } from './disk.js';
-import type { NodeMonitor } from './node-monitor.js';
-import { complete, type Scene } from './scene.js';
-import { hourMs, identities, lifetimesMs, minuteMs, secretPrefix } from './site-configuration.js';
+import { conditionOf } from '../../../../services/provisioner/model/node-condition.ts';
+import { isOpen, type NodeRecord } from '../../../../services/provisioner/model/node-record.ts';
+import { summaryOf } from '../../../../services/provisioner/state/records/summary.ts';
+import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.ts';
+import { reopen } from './actions.ts';
+import { type DiskTruth, digestOfFiles, missedRotations, readDisk } from './disk.ts';
+import type { NodeMonitor } from './node-monitor.ts';
+import { complete, type Scene } from './scene.ts';
+import { hourMs, identities, lifetimesMs, minuteMs, secretPrefix } from './site-configuration.ts';
 
 /** Covers the rate limit of early renewals and the longest retry delay. */
 export const recoveryMs = 3 * hourMs;

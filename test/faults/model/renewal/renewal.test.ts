@@ -2,9 +2,9 @@
 
 import { generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
-import { newAuthority } from '../../simulation/issuer.js';
-import { restoreBackup, takeBackup } from './backups.js';
-import { readDisk } from './disk.js';
+import { newAuthority } from '../../simulation/issuer.ts';
+import { restoreBackup, takeBackup } from './backups.ts';
+import { readDisk } from './disk.ts';
 import {
   eventually,
   expectNoViolations,
@@ -12,9 +12,9 @@ import {
   healthProblems,
   recoveryMs,
   reportingMs,
-} from './recovery.js';
-import { complete, openScene } from './scene.js';
-import { identities, lifetimesMs, SiteConfiguration } from './site-configuration.js';
+} from './recovery.ts';
+import { complete, openScene } from './scene.ts';
+import { identities, lifetimesMs, SiteConfiguration } from './site-configuration.ts';
 
 // In a random history, another fault could always explain a renewal.
 test.each(['tls', 'ssh'] as const)('a new %s CA makes nodes outdated, and renews nothing', async (kind) => {

@@ -2,16 +2,16 @@
 
 import { decodeJwt } from 'jose';
 import { expect, test, vi } from 'vitest';
-import type { Report } from '../../../../shared/agent/reports/report.js';
-import { CheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.js';
-import { toWireCheckIn } from '../../../../shared/grpc/installation.js';
-import { newRunId } from '../../../../shared/model/identity.js';
-import { keyFingerprint } from '../../../../shared/trust/node-key.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { Simulation } from '../../simulation/simulation.js';
-import { SimulatedStorage } from '../../simulation/storage.js';
-import { paths } from './paths.js';
-import { hourMs, minuteMs } from './site-configuration.js';
+import type { Report } from '../../../../shared/agent/reports/report.ts';
+import { CheckIn } from '../../../../shared/gen/slipway/discovery/v1/registry.ts';
+import { toWireCheckIn } from '../../../../shared/grpc/installation.ts';
+import { newRunId } from '../../../../shared/model/identity.ts';
+import { keyFingerprint } from '../../../../shared/trust/node-key.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { Simulation } from '../../simulation/simulation.ts';
+import { SimulatedStorage } from '../../simulation/storage.ts';
+import { paths } from './paths.ts';
+import { hourMs, minuteMs } from './site-configuration.ts';
 
 async function open(count = 1) {
   const site = { forge: (report: Report) => report, reply: {}, reports: [] as Report[] };

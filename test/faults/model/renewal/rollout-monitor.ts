@@ -2,18 +2,18 @@
 // more nodes change at once than the batch size.
 
 import { decodeJwt } from 'jose';
-import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.js';
-import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.js';
-import { absentPositions, type Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.js';
-import type { Report } from '../../../../shared/agent/reports/report.js';
-import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.js';
-import type { SimulatedNode } from '../../simulation/node.js';
-import type { Simulation } from '../../simulation/simulation.js';
-import { digestOfFiles, parseCertificate, readDisk } from './disk.js';
-import type { NodeMonitor } from './node-monitor.js';
-import { paths, proxyCertificates } from './paths.js';
-import type { SiteConfiguration, Version } from './site-configuration.js';
-import type { Situation } from './situations.js';
+import type { ProvisioningEvent } from '../../../../services/provisioner/model/event.ts';
+import type { NodePlan } from '../../../../services/provisioner/updates/plan/verdict.ts';
+import { absentPositions, type Rollout } from '../../../../services/provisioner/updates/rollouts/rollout.ts';
+import type { Report } from '../../../../shared/agent/reports/report.ts';
+import type { ConfigureRequest } from '../../../../shared/gen/slipway/node/v1/node.ts';
+import type { SimulatedNode } from '../../simulation/node.ts';
+import type { Simulation } from '../../simulation/simulation.ts';
+import { digestOfFiles, parseCertificate, readDisk } from './disk.ts';
+import type { NodeMonitor } from './node-monitor.ts';
+import { paths, proxyCertificates } from './paths.ts';
+import type { SiteConfiguration, Version } from './site-configuration.ts';
+import type { Situation } from './situations.ts';
 
 interface Planned {
   readonly plan: NodePlan;

@@ -2,19 +2,19 @@
 
 import { randomUUID } from 'node:crypto';
 import { describe, expect, onTestFinished, test } from 'vitest';
-import { withoutSecret } from '../../../../services/provisioner/model/fingerprint.js';
-import { isOpen } from '../../../../services/provisioner/model/node-record.js';
+import { withoutSecret } from '../../../../services/provisioner/model/fingerprint.ts';
+import { isOpen } from '../../../../services/provisioner/model/node-record.ts';
 import {
   absentPositions,
   isActive,
   untouchedCount,
-} from '../../../../services/provisioner/updates/rollouts/rollout.js';
-import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.js';
-import { newAuthority } from '../../simulation/issuer.js';
-import { readDisk } from './disk.js';
-import { paths } from './paths.js';
-import { complete, openScene, type SceneOptions } from './scene.js';
-import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.js';
+} from '../../../../services/provisioner/updates/rollouts/rollout.ts';
+import type { RolloutRequest } from '../../../../services/provisioner/updates/rollouts/rollouts.ts';
+import { newAuthority } from '../../simulation/issuer.ts';
+import { readDisk } from './disk.ts';
+import { paths } from './paths.ts';
+import { complete, openScene, type SceneOptions } from './scene.ts';
+import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configuration.ts';
 
 const [n1, n2, n3] = identities;
 const keyPath = 'etc/tls/key.pem';

@@ -1,23 +1,23 @@
 // Builds the simulated site of one history, and connects its nodes to their monitors.
 
 import { expect } from 'vitest';
-import type { ProvisionerConfig } from '../../../../services/provisioner/config.js';
-import { toConfigureRequest } from '../../../../services/provisioner/cycle/node-client/convert.js';
-import type { Caller, CallLimits, NodeAgent } from '../../../../services/provisioner/model/node-agent.js';
-import { rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.js';
-import type { Report } from '../../../../shared/agent/reports/report.js';
-import { sleep } from '../../../../shared/async/clock.js';
-import { Secret } from '../../../../shared/trust/secret.js';
-import { LinuxMachine } from '../../simulation/linux-machine.js';
-import { simulateRunDates } from '../../simulation/run-dates.js';
-import { Simulation } from '../../simulation/simulation.js';
-import { SimulatedStorage } from '../../simulation/storage.js';
-import { ephemeralMs, NodeMonitor } from './node-monitor.js';
-import { Operator } from './operator.js';
-import { RolloutMonitor } from './rollout-monitor.js';
-import { lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.js';
-import type { Situation } from './situations.js';
-import { firewallFailure, Workload } from './workload.js';
+import type { ProvisionerConfig } from '../../../../services/provisioner/config.ts';
+import { toConfigureRequest } from '../../../../services/provisioner/cycle/node-client/convert.ts';
+import type { Caller, CallLimits, NodeAgent } from '../../../../services/provisioner/model/node-agent.ts';
+import { rolloutSchema } from '../../../../services/provisioner/updates/rollouts/rollout.ts';
+import type { Report } from '../../../../shared/agent/reports/report.ts';
+import { sleep } from '../../../../shared/async/clock.ts';
+import { Secret } from '../../../../shared/trust/secret.ts';
+import { LinuxMachine } from '../../simulation/linux-machine.ts';
+import { simulateRunDates } from '../../simulation/run-dates.ts';
+import { Simulation } from '../../simulation/simulation.ts';
+import { SimulatedStorage } from '../../simulation/storage.ts';
+import { ephemeralMs, NodeMonitor } from './node-monitor.ts';
+import { Operator } from './operator.ts';
+import { RolloutMonitor } from './rollout-monitor.ts';
+import { lifetimesMs, minuteMs, type SiteConfiguration } from './site-configuration.ts';
+import type { Situation } from './situations.ts';
+import { firewallFailure, Workload } from './workload.ts';
 
 export interface Scene {
   readonly simulation: Simulation;

@@ -1,7 +1,7 @@
 // The kinds of history. Each favours the actions that lead to some rare situations, and includes all the others.
 
-import type { FaultPoint } from '../../simulation/faults.js';
-import type { ActionName } from './actions.js';
+import type { FaultPoint } from '../../simulation/faults.ts';
+import type { ActionName } from './actions.ts';
 
 /** An action that happens at one of a run's calls or hooks. */
 export interface Interruption {

@@ -1,11 +1,11 @@
 // The services on a node, whose hooks a history can make fail, and its firewall.
 
-import type { Clock } from '../../../../shared/async/clock.js';
-import type { DirectoryDisk } from '../../simulation/directory-disk.js';
-import type { SimulatedService } from '../../simulation/linux-machine.js';
-import { parseCertificate } from './disk.js';
-import { paths, proxyCertificates, tlsDirectories } from './paths.js';
-import type { Situation } from './situations.js';
+import type { Clock } from '../../../../shared/async/clock.ts';
+import type { DirectoryDisk } from '../../simulation/directory-disk.ts';
+import type { SimulatedService } from '../../simulation/linux-machine.ts';
+import { parseCertificate } from './disk.ts';
+import { paths, proxyCertificates, tlsDirectories } from './paths.ts';
+import type { Situation } from './situations.ts';
 
 export const firewallFailure = 'the firewall dropped the connection';
 

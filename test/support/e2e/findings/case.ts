@@ -1,7 +1,7 @@
 // Defines a situation that produces a finding, and the steps that end it.
 
-import type { FindingCode } from '../../../../services/provisioner/monitoring/diagnosis/rules.js';
-import type { Scene, SceneNode } from './scene.js';
+import type { FindingCode } from '../../../../services/provisioner/monitoring/diagnosis/rules.ts';
+import type { Scene, SceneNode } from './scene.ts';
 
 export type Step = (node: SceneNode, scene: Scene) => unknown;
 

@@ -3,13 +3,13 @@
 import { randomBytes } from 'node:crypto';
 import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect } from 'vitest';
-import { JwtEndpoint, outage } from '../../issuers/jwt-endpoint.js';
-import { LocalIssuer } from '../../issuers/local.js';
-import { eventually } from '../node-keys/program.js';
-import { afterTrial } from '../packaged-agent.js';
-import type { FindingCase, Step } from './case.js';
-import { motd, type Scene, type SceneNode } from './scene.js';
-import { serviceCases } from './service-cases.js';
+import { JwtEndpoint, outage } from '../../issuers/jwt-endpoint.ts';
+import { LocalIssuer } from '../../issuers/local.ts';
+import { eventually } from '../node-keys/program.ts';
+import { afterTrial } from '../packaged-agent.ts';
+import type { FindingCase, Step } from './case.ts';
+import { motd, type Scene, type SceneNode } from './scene.ts';
+import { serviceCases } from './service-cases.ts';
 
 const minute = 60_000;
 const brokenTemplate = motd('{{ facts.missing }}');

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { connect, createServer } from 'node:net';
 import { test } from 'vitest';
-import { motd, type Scene, SceneNode } from './scene.js';
+import { motd, type Scene, SceneNode } from './scene.ts';
 
 export function defineScenarios(currentScene: () => Scene): void {
   test('a rollout names the node that it waits for, until the name is forgotten', async ({

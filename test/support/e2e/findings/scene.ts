@@ -4,19 +4,19 @@ import { mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { allPartitions } from '../../../../services/provisioner/model/partition.js';
+import { allPartitions } from '../../../../services/provisioner/model/partition.ts';
 import {
   createRecordJournal,
   openRecordJournal,
-} from '../../../../services/provisioner/state/store/local/record-journal.js';
-import { silentLogger } from '../../../../shared/telemetry/logger.js';
-import { startUiProcess, type UiProcess } from '../../../browser/ui-process.js';
-import { MovableClock } from '../../movable-clock.js';
-import { temporaryDirectory } from '../../temporary-directory.js';
-import { Machine } from '../node-keys/machine.js';
-import { eventually } from '../node-keys/program.js';
-import { KeySite, type Settings } from '../node-keys/site.js';
-import { PackagedAgent } from '../packaged-agent.js';
+} from '../../../../services/provisioner/state/store/local/record-journal.ts';
+import { silentLogger } from '../../../../shared/telemetry/logger.ts';
+import { startUiProcess, type UiProcess } from '../../../browser/ui-process.ts';
+import { MovableClock } from '../../movable-clock.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { Machine } from '../node-keys/machine.ts';
+import { eventually } from '../node-keys/program.ts';
+import { KeySite, type Settings } from '../node-keys/site.ts';
+import { PackagedAgent } from '../packaged-agent.ts';
 
 /** Longer than a test, so that no finding ends by a timeout while the views are read. */
 const longTimeout = '15m';

@@ -2,12 +2,12 @@
 
 import { mkdirSync } from 'node:fs';
 import { expect } from 'vitest';
-import { freePorts } from '../../../../cli/demo/launch/ports.js';
-import { readOrEmpty } from '../../../../shared/files/text-file.js';
-import { routes } from '../node-keys/machine.js';
-import { eventually } from '../node-keys/program.js';
-import type { FindingCase, Step } from './case.js';
-import type { Scene, SceneNode } from './scene.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.ts';
+import { readOrEmpty } from '../../../../shared/files/text-file.ts';
+import { routes } from '../node-keys/machine.ts';
+import { eventually } from '../node-keys/program.ts';
+import type { FindingCase, Step } from './case.ts';
+import type { Scene, SceneNode } from './scene.ts';
 
 /** Returns a profile with the service `shop` and its file, and with an unrelated file. */
 function shopProfile(node: SceneNode, { site }: Scene, activate: string, content: string, motd = 'first') {

@@ -1,10 +1,10 @@
 // Produces each finding on a real site, checks it in every view, follows its advice, and checks that it ends.
 
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { FindingCase } from './case.js';
-import { cases } from './cases.js';
-import { Scene, SceneNode } from './scene.js';
-import { expectInEveryView } from './views.js';
+import type { FindingCase } from './case.ts';
+import { cases } from './cases.ts';
+import { Scene, SceneNode } from './scene.ts';
+import { expectInEveryView } from './views.ts';
 
 const polling = { timeout: 120_000, interval: 500 };
 

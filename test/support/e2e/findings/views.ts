@@ -1,10 +1,10 @@
 // Reads a node's diagnosis from every view, and checks that they agree.
 
 import { expect } from 'vitest';
-import type { Overview } from '../../../../cli/ui/protocol.js';
-import { type FindingCode, rules } from '../../../../services/provisioner/monitoring/diagnosis/rules.js';
-import { collect } from '../node-keys/site.js';
-import type { Scene } from './scene.js';
+import type { Overview } from '../../../../cli/ui/protocol.ts';
+import { type FindingCode, rules } from '../../../../services/provisioner/monitoring/diagnosis/rules.ts';
+import { collect } from '../node-keys/site.ts';
+import type { Scene } from './scene.ts';
 
 /**
  * Checks that each view shows the finding, and returns its advice as `slipway why` prints it.

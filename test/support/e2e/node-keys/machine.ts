@@ -1,14 +1,14 @@
 // A machine of a KeySite: a disk, and the real agent that runs on it.
 
 import { existsSync } from 'node:fs';
-import { freePorts } from '../../../../cli/demo/launch/ports.js';
-import { createApp } from '../../../../services/agent/app.js';
-import { loadAgentConfig } from '../../../../services/agent/config.js';
-import { send } from '../../../../services/agent/control/socket.js';
-import type { AgentStatus } from '../../../../services/agent/control/status.js';
-import { systemClock } from '../../../../shared/async/clock.js';
-import { eventually, type Program } from './program.js';
-import type { KeySite, Settings } from './site.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.ts';
+import { createApp } from '../../../../services/agent/app.ts';
+import { loadAgentConfig } from '../../../../services/agent/config.ts';
+import { send } from '../../../../services/agent/control/socket.ts';
+import type { AgentStatus } from '../../../../services/agent/control/status.ts';
+import { systemClock } from '../../../../shared/async/clock.ts';
+import { eventually, type Program } from './program.ts';
+import type { KeySite, Settings } from './site.ts';
 
 export const routes = {
   dialled: { call_home: false, call_home_keep_open: false },

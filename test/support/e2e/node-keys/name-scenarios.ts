@@ -2,9 +2,9 @@
 
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { expect, test } from 'vitest';
-import { type Machine, routes } from './machine.js';
-import { eventually } from './program.js';
-import type { Scene } from './scene.js';
+import { type Machine, routes } from './machine.ts';
+import { eventually } from './program.ts';
+import type { Scene } from './scene.ts';
 
 const ownProcess = true;
 const files = [{ path: 'hello.txt', content: 'hello' }];

@@ -3,10 +3,10 @@
 import { createPrivateKey, randomBytes, X509Certificate } from 'node:crypto';
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { parse, stringify } from 'yaml';
-import { formatSshKey, parseSshCertificate, sshStrings } from '../../../../shared/trust/ssh.js';
-import { Machine } from './machine.js';
-import { eventually } from './program.js';
-import { collect, type KeySite, type Settings } from './site.js';
+import { formatSshKey, parseSshCertificate, sshStrings } from '../../../../shared/trust/ssh.ts';
+import { Machine } from './machine.ts';
+import { eventually } from './program.ts';
+import { collect, type KeySite, type Settings } from './site.ts';
 
 /** The provisioner's settings. Without a helper, a node is deferred until its profile has been loaded. */
 export const profilesOnly = { node_keys: 'required', helper: undefined };

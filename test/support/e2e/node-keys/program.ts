@@ -4,9 +4,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, closeSync, openSync, readFileSync, statSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
-import { builtFile } from '../../../../cli/demo/launch/programs.js';
-import { until } from '../../../../cli/demo/launch/until.js';
-import { type Logger, loggerTo } from '../../../../shared/telemetry/logger.js';
+import { builtFile } from '../../../../cli/demo/launch/programs.ts';
+import { until } from '../../../../cli/demo/launch/until.ts';
+import { type Logger, loggerTo } from '../../../../shared/telemetry/logger.ts';
 
 export type CreateApp = (log: Logger) => Promise<{ stop(): Promise<void> }>;
 

@@ -1,8 +1,8 @@
 // What a scenario of node keys works with.
 
-import type { Machine } from './machine.js';
-import type { Program } from './program.js';
-import type { KeySite, Settings } from './site.js';
+import type { Machine } from './machine.ts';
+import type { Program } from './program.ts';
+import type { KeySite, Settings } from './site.ts';
 
 export interface Store {
   /** The provisioner's settings that select it. */

@@ -1,12 +1,12 @@
 // Starts the site that a file's scenarios of node keys share, for one store and one route.
 
 import { afterAll, assert, beforeAll } from 'vitest';
-import { freePorts } from '../../../../cli/demo/launch/ports.js';
-import { createApp } from '../../../../services/mock-node/app.js';
-import { parseFlags } from '../../../../services/mock-node/config.js';
-import { Machine, type Route, routes } from './machine.js';
-import type { Scene, Store } from './scene.js';
-import { KeySite } from './site.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.ts';
+import { createApp } from '../../../../services/mock-node/app.ts';
+import { parseFlags } from '../../../../services/mock-node/config.ts';
+import { Machine, type Route, routes } from './machine.ts';
+import type { Scene, Store } from './scene.ts';
+import { KeySite } from './site.ts';
 
 /** @param nodeKeys the setting `node_keys` at the start */
 export function sharedScene(

@@ -4,14 +4,14 @@ import { randomUUID } from 'node:crypto';
 import { readFileSync, rmSync } from 'node:fs';
 import { credentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
-import { scrape } from '../../../../cli/demo/launch/scrape.js';
-import { proveNodeKey } from '../../../../shared/trust/node-key.js';
-import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.js';
-import { encode, RawChannel } from '../raw-grpc.js';
-import { deliver, newSigner, signEnvelope } from '../raw-reports.js';
-import type { Machine } from './machine.js';
-import { eventually } from './program.js';
-import type { Scene } from './scene.js';
+import { scrape } from '../../../../cli/demo/launch/scrape.ts';
+import { proveNodeKey } from '../../../../shared/trust/node-key.ts';
+import { ed25519KeyFromSeed } from '../../../../shared/trust/raw-keys.ts';
+import { encode, RawChannel } from '../raw-grpc.ts';
+import { deliver, newSigner, signEnvelope } from '../raw-reports.ts';
+import type { Machine } from './machine.ts';
+import { eventually } from './program.ts';
+import type { Scene } from './scene.ts';
 
 /** They start with node_keys off, and leave it optional. */
 export function migrationScenarios(scene: Scene): void {

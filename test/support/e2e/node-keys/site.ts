@@ -4,11 +4,11 @@ import * as fs from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { freePorts } from '../../../../cli/demo/launch/ports.js';
-import { type Client, connect, type EventOf, type EventType } from '../../../../client/index.js';
-import { type SlipwayResult, slipway } from '../../fakes/fake-terminal.js';
-import { temporaryDirectory } from '../../temporary-directory.js';
-import { type CreateApp, eventually, Program } from './program.js';
+import { freePorts } from '../../../../cli/demo/launch/ports.ts';
+import { type Client, connect, type EventOf, type EventType } from '../../../../client/index.ts';
+import { type SlipwayResult, slipway } from '../../fakes/fake-terminal.ts';
+import { temporaryDirectory } from '../../temporary-directory.ts';
+import { type CreateApp, eventually, Program } from './program.ts';
 
 export type Settings = Readonly<Record<string, unknown>>;
 

@@ -1,8 +1,8 @@
 // Runs programs through a spawner process. If the spawner dies, the next call starts a new one.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
-import { type ProgramResult, SpawnerConnection, SpawnerLostError } from './connection.js';
-import type { ProcessLoss, Setup } from './protocol.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import { type ProgramResult, SpawnerConnection, SpawnerLostError } from './connection.ts';
+import type { ProcessLoss, Setup } from './protocol.ts';
 
 /** Runs one configured program on each input. */
 export interface ProgramRunner {

@@ -2,10 +2,10 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
-import { nodeArgsFor } from '../../../../../shared/process/node-args.js';
-import { Bytes } from './bytes.js';
-import { FrameReader } from './frames.js';
-import { killGroup } from './process-group.js';
+import { nodeArgsFor } from '../../../../../shared/process/node-args.ts';
+import { Bytes } from './bytes.ts';
+import { FrameReader } from './frames.ts';
+import { killGroup } from './process-group.ts';
 import {
   decodeFromSpawner,
   encodeMessage,
@@ -14,7 +14,7 @@ import {
   type ProgramReport,
   type Setup,
   type ToSpawner,
-} from './protocol.js';
+} from './protocol.ts';
 
 /** A program's report and output. */
 export interface ProgramResult extends ProgramReport {

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { encodeFrame, FrameReader } from './frames.js';
+import { encodeFrame, FrameReader } from './frames.ts';
 
 test('reassembles frames from chunks of any size', async () => {
   const frame = fc.record({

@@ -3,8 +3,8 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import type { Readable, Writable } from 'node:stream';
-import type { ProgramPipes } from './pipes.js';
-import type { ProgramReport, Setup } from './protocol.js';
+import type { ProgramPipes } from './pipes.ts';
+import type { ProgramReport, Setup } from './protocol.ts';
 
 export interface Launched {
   readonly child: ChildProcess;

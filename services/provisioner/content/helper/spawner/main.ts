@@ -2,10 +2,10 @@
 // proportion to its memory, so this process stays small and imports as little as possible.
 
 import { Socket } from 'node:net';
-import { systemClock } from '../../../../../shared/async/clock.js';
-import { reloadSignals, stopSignals } from '../../../../../shared/process/early-signals.js';
-import { PipePool } from './pipes.js';
-import { serve } from './serve.js';
+import { systemClock } from '../../../../../shared/async/clock.ts';
+import { reloadSignals, stopSignals } from '../../../../../shared/process/early-signals.ts';
+import { PipePool } from './pipes.ts';
+import { serve } from './serve.ts';
 
 // Terminals and service managers signal the whole process group. Ignore these signals so that the service controls
 // shutdown: the spawner exits when the channel closes.

@@ -4,7 +4,7 @@
 import { spawn } from 'node:child_process';
 import { closeSync, constants, openSync, readlinkSync, writeSync } from 'node:fs';
 import { Socket } from 'node:net';
-import { messageOf } from '../../../../../shared/errors.js';
+import { messageOf } from '../../../../../shared/errors.ts';
 
 const { O_RDONLY, O_WRONLY, O_NONBLOCK } = constants;
 /** References a file without opening it. Linux only; Node has no constant for it. */

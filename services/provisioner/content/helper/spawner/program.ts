@@ -1,12 +1,12 @@
 // Exec mode: runs one process per input, enforces the timeout and output limit, and kills its process group at the end.
 
-import type { Clock, Timer } from '../../../../../shared/async/clock.js';
-import { type Launched, launch } from './launch.js';
-import type { PipePool, ProgramPipes } from './pipes.js';
-import { killGroup } from './process-group.js';
-import { maxStderrBytes, type ProgramEnd, type Setup } from './protocol.js';
-import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from './source.js';
-import { Tail } from './tail.js';
+import type { Clock, Timer } from '../../../../../shared/async/clock.ts';
+import { type Launched, launch } from './launch.ts';
+import type { PipePool, ProgramPipes } from './pipes.ts';
+import { killGroup } from './process-group.ts';
+import { maxStderrBytes, type ProgramEnd, type Setup } from './protocol.ts';
+import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from './source.ts';
+import { Tail } from './tail.ts';
 
 /** How long to wait for the pipes of a killed group to close. A process that left the group may hold them open. */
 const closeTimeoutMs = 500;

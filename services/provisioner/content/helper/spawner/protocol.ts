@@ -1,8 +1,8 @@
 // Messages between the service and the spawner. Both run the same build, so messages are neither versioned nor
 // validated.
 
-import { tryParseJson } from '../../../../../shared/json.js';
-import { encodeFrame, type Frame } from './frames.js';
+import { tryParseJson } from '../../../../../shared/json.ts';
+import { encodeFrame, type Frame } from './frames.ts';
 
 /** `exec` starts a process for each input. `persistent` reuses processes that read and answer one line at a time. */
 export type HelperMode = 'exec' | 'persistent';

@@ -2,14 +2,14 @@
 // disconnects.
 
 import type { Duplex } from 'node:stream';
-import type { Clock } from '../../../../../shared/async/clock.js';
-import { FrameReader } from './frames.js';
-import { notStarted } from './launch.js';
-import { CoprocessPool } from './persistent/pool.js';
-import type { PipePool } from './pipes.js';
-import { ExecProgramSource } from './program.js';
-import { decodeToSpawner, encodeMessage, type FromSpawner, type Setup, type ToSpawner } from './protocol.js';
-import type { ProcessGroupListener, Program, ProgramSource } from './source.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import { FrameReader } from './frames.ts';
+import { notStarted } from './launch.ts';
+import { CoprocessPool } from './persistent/pool.ts';
+import type { PipePool } from './pipes.ts';
+import { ExecProgramSource } from './program.ts';
+import { decodeToSpawner, encodeMessage, type FromSpawner, type Setup, type ToSpawner } from './protocol.ts';
+import type { ProcessGroupListener, Program, ProgramSource } from './source.ts';
 
 /** Resolves when the service has closed the channel and every program has ended. */
 export async function serve(channel: Duplex, pool: PipePool, clock: Clock): Promise<void> {

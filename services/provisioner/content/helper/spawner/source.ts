@@ -1,6 +1,6 @@
 // Interfaces that the exec and persistent modes share.
 
-import type { ProcessLoss, ProgramReport } from './protocol.js';
+import type { ProcessLoss, ProgramReport } from './protocol.ts';
 
 export interface ProgramEvents {
   output(chunk: Buffer): void;

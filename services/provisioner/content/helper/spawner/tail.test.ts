@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { Tail } from './tail.js';
+import { Tail } from './tail.ts';
 
 test('keeps the last bytes and counts all bytes', () => {
   const tail = new Tail(4);

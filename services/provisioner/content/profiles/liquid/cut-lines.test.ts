@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { findCutLines } from './cut-lines.js';
-import { parseTemplate } from './engine.js';
+import { findCutLines } from './cut-lines.ts';
+import { parseTemplate } from './engine.ts';
 
 it.each([
   ['a \\\n{% if x %}\n  b \\\n{% endif %}\n  c\n', [2, 4]],

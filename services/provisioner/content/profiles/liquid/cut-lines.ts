@@ -2,7 +2,7 @@
 // are written that way, because Ansible removes the line break after a tag and Liquid keeps it.
 
 import { CaptureTag, CaseTag, IfTag, type Template as Node, Output, TypeGuards, UnlessTag } from 'liquidjs';
-import { childrenOf } from './engine.js';
+import { childrenOf } from './engine.ts';
 
 /** How the output so far can end: in a backslash, in a continued line that is still empty, or otherwise. */
 type Ending = 'BACKSLASH' | 'CONTINUED' | 'OTHER';

@@ -15,13 +15,13 @@ import {
   Value,
 } from 'liquidjs';
 import { LineCounter } from 'yaml';
-import { memoizeLast } from '../../../../../shared/memoize-last.js';
-import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
-import { pathKey } from './filter-call.js';
-import { adaptFilters, notANumber } from './filters.js';
-import { maxAllocation, type RenderBudget } from './render-budget.js';
-import { type Chain, shareFilters } from './shared-list.js';
-import { EmptyNumber, MaskedSecret, rules, TemplateError, TrustedText, trusted, type Use } from './values.js';
+import { memoizeLast } from '../../../../../shared/memoize-last.ts';
+import { maxFilesBytes } from '../../../../../shared/model/node-files.ts';
+import { pathKey } from './filter-call.ts';
+import { adaptFilters, notANumber } from './filters.ts';
+import { maxAllocation, type RenderBudget } from './render-budget.ts';
+import { type Chain, shareFilters } from './shared-list.ts';
+import { EmptyNumber, MaskedSecret, rules, TemplateError, TrustedText, trusted, type Use } from './values.ts';
 
 /** The first use of a variable such as `data`, or of one of its keys. */
 export interface Reference {

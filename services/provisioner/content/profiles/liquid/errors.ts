@@ -1,10 +1,10 @@
 // Describes Liquid's errors. The library's messages quote the template and its values, either of which may be secret.
 
 import { LiquidError, TypeGuards, UndefinedVariableError } from 'liquidjs';
-import { suggestion } from '../../../../../shared/config/nearest.js';
-import { messageOf } from '../../../../../shared/errors.js';
-import { liquid } from './engine.js';
-import { TemplateError } from './values.js';
+import { suggestion } from '../../../../../shared/config/nearest.ts';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { liquid } from './engine.ts';
+import { TemplateError } from './values.ts';
 
 /** A problem in a template. */
 export interface Finding {

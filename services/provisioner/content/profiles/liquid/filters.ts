@@ -1,7 +1,7 @@
 // Adapts Liquid's filters: arithmetic accepts only numbers, and a masked secret stays masked.
 
 import { type Context, type Liquid, toValue, toValueSync } from 'liquidjs';
-import { EmptyNumber, MaskedSecret, TemplateError } from './values.js';
+import { EmptyNumber, MaskedSecret, TemplateError } from './values.ts';
 
 /** `raw` would bypass the rules for inserted text. The others would give a node different files at different times. */
 const removedFilters = /^(?:raw$|sample$|date)/;

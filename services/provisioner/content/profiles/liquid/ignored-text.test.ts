@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor } from '../../../../../test/support/profiles.ts';
 
 const yaml = `${oneProfile('files: [{ path: f, template: t }]', 'vars: { list: [a, b] }')}data: d`;
 const load = (t: string) => loaded(yaml, { t, d: 'identity,role\nn1,web\nn2,db\n' });

@@ -1,8 +1,8 @@
 // Finds the parts of a tag that Liquid accepts and then ignores, such as a filter in a loop.
 
 import { CaseTag, ForTag, type Template as Node, TablerowTag, type Token, TypeGuards, Value } from 'liquidjs';
-import { childrenOf } from './engine.js';
-import type { Finding } from './errors.js';
+import { childrenOf } from './engine.ts';
+import type { Finding } from './errors.ts';
 
 /** The text that can follow a value of `when`. */
 const afterAlternative = /\s*(?:,|or\b|-?%\})|[ \t]*\n/y;

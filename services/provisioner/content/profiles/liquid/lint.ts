@@ -14,11 +14,11 @@ import {
   UnlessTag,
   Value,
 } from 'liquidjs';
-import { isMap } from '../../../../../shared/config/freeze.js';
-import { ignoreErrors } from '../../../../../shared/errors.js';
-import { childrenOf, liquid } from './engine.js';
-import type { Finding } from './errors.js';
-import { arithmeticFilters } from './filters.js';
+import { isMap } from '../../../../../shared/config/freeze.ts';
+import { ignoreErrors } from '../../../../../shared/errors.ts';
+import { childrenOf, liquid } from './engine.ts';
+import type { Finding } from './errors.ts';
+import { arithmeticFilters } from './filters.ts';
 
 export interface LintScope {
   /** Returns `untyped` for a column without a declared type, and undefined if there is no such column. */

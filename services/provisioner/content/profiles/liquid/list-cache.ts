@@ -1,8 +1,8 @@
 // Size-bounded cache of filter results and indexes, for lists that never change.
 
 import { toValue } from 'liquidjs';
-import { isMap } from '../../../../../shared/config/freeze.js';
-import type { Equality } from './filter-call.js';
+import { isMap } from '../../../../../shared/config/freeze.ts';
+import type { Equality } from './filter-call.ts';
 
 type List = readonly unknown[];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { loaded, oneProfile, replyFor } from '../../../../../test/support/profiles.js';
+import { loaded, oneProfile, replyFor } from '../../../../../test/support/profiles.ts';
 
 const data = ['identity', ...Array.from({ length: 20_000 }, (_, index) => `n${index}`)].join('\n');
 const doubled =

@@ -1,8 +1,8 @@
 // Limits the time and the output of all templates of one node together.
 
 import { type Context, createContext, Script } from 'node:vm';
-import { maxFilesBytes } from '../../../../../shared/model/node-files.js';
-import { TemplateError } from './values.js';
+import { maxFilesBytes } from '../../../../../shared/model/node-files.ts';
+import { TemplateError } from './values.ts';
 
 /** The characters and list items that one template builds. @limit profiles The node's profile fails to render. */
 export const maxAllocation = 5_000_000;

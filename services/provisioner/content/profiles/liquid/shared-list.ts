@@ -1,10 +1,10 @@
 // Lets all nodes share the results of filters on one list, and records which of those results a rendering has used.
 
 import { type Liquid, toValueSync } from 'liquidjs';
-import { ignoreErrors } from '../../../../../shared/errors.js';
-import { describeCall, equalitiesOf, type FilterCall, type FilterSite } from './filter-call.js';
-import type { ListCache } from './list-cache.js';
-import { maxAllocation } from './render-budget.js';
+import { ignoreErrors } from '../../../../../shared/errors.ts';
+import { describeCall, equalitiesOf, type FilterCall, type FilterSite } from './filter-call.ts';
+import type { ListCache } from './list-cache.ts';
+import { maxAllocation } from './render-budget.ts';
 
 type List = readonly unknown[];
 

@@ -8,8 +8,8 @@ import {
   type KeyObject,
   randomBytes,
 } from 'node:crypto';
-import { ignoreErrors } from '../../../../../shared/errors.js';
-import { Secret } from '../../../../../shared/trust/secret.js';
+import { ignoreErrors } from '../../../../../shared/errors.ts';
+import { Secret } from '../../../../../shared/trust/secret.ts';
 
 const algorithm = 'aes-256-gcm';
 const nonceBytes = 12;

@@ -1,9 +1,9 @@
 // Computes the digests of a set's secrets. They are keyed, because viewers, logs and other members see them.
 
 import { createHash, createHmac } from 'node:crypto';
-import { Secret } from '../../../../../shared/trust/secret.js';
-import type { ProfileSet } from '../profile-set.js';
-import { isPerNode, type ListedSecret, type NodeSecrets } from '../secret-values.js';
+import { Secret } from '../../../../../shared/trust/secret.ts';
+import type { ProfileSet } from '../profile-set.ts';
+import { isPerNode, type ListedSecret, type NodeSecrets } from '../secret-values.ts';
 
 /** Appends a digest of the secrets to the revision. It also changes when a secret goes missing or appears. */
 export function withKeyedRevision(set: ProfileSet, key: Secret): ProfileSet {

@@ -4,8 +4,8 @@
 // record no ID, so only their decryption decides. For example, if pw was stored under key A and the file now has key B,
 // pw needs another key until the file has A again, or until pw is deleted.
 
-import { count } from '../../../../../shared/text.js';
-import type { SecretValue } from '../secret-values.js';
+import { count } from '../../../../../shared/text.ts';
+import type { SecretValue } from '../secret-values.ts';
 
 /** A stored value after an attempt to decrypt it. */
 export interface OpenedValue {

@@ -2,11 +2,11 @@
 
 import { readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../../../../shared/errors.js';
-import { parseIdentity } from '../../../../../shared/model/identity.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { ProfileError } from '../../../model/profile.js';
-import { DirectoryError, type ProfileFiles } from '../files.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { parseIdentity } from '../../../../../shared/model/identity.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { ProfileError } from '../../../model/profile.ts';
+import { DirectoryError, type ProfileFiles } from '../files.ts';
 import {
   isNodeFile,
   maxConcurrentReads,
@@ -14,7 +14,7 @@ import {
   nodeFilesAmong,
   parseSecret,
   secretWarning,
-} from '../secret-values.js';
+} from '../secret-values.ts';
 
 type Warn = (warning: string) => void;
 

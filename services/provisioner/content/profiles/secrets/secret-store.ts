@@ -2,13 +2,13 @@
 // the same transaction, so a member detects any change with a single read.
 
 import * as z from 'zod';
-import { Semaphore } from '../../../../../shared/async/semaphore.js';
-import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import type { KeyedStore } from '../../../state/store/keyed-store.js';
-import { type Listed, Space } from '../../../state/store/space.js';
-import { SecretCipher } from './cipher.js';
-import { StoredSecrets, type StoredValue } from './stored-secrets.js';
+import { Semaphore } from '../../../../../shared/async/semaphore.ts';
+import { labelOf, type SecretAddress } from '../../../../../shared/model/secret-name.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import type { KeyedStore } from '../../../state/store/keyed-store.ts';
+import { type Listed, Space } from '../../../state/store/space.ts';
+import { SecretCipher } from './cipher.ts';
+import { StoredSecrets, type StoredValue } from './stored-secrets.ts';
 
 const valueSchema = z.object({
   format: z.literal(1),

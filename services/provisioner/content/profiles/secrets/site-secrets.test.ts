@@ -1,19 +1,19 @@
 import { mkdirSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { systemClock } from '../../../../../shared/async/clock.js';
-import type { Identity } from '../../../../../shared/model/identity.js';
-import { silentLogger } from '../../../../../shared/telemetry/logger.js';
-import { Secret } from '../../../../../shared/trust/secret.js';
-import { oneProfile, replyFor, writeProfiles } from '../../../../../test/support/profiles.js';
-import type { HelperInput } from '../../../model/helper.js';
-import { ProfileError } from '../../../model/profile.js';
-import { ProfileFiles, readBounded } from '../files.js';
-import { loadProfiles } from '../load.js';
-import { ProfileHelper } from '../profile-helper.js';
-import { ProfileSource } from '../profile-source.js';
-import { SiteSecrets } from './site-secrets.js';
-import { filesPerPoll } from './watched-directory.js';
+import { systemClock } from '../../../../../shared/async/clock.ts';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import { silentLogger } from '../../../../../shared/telemetry/logger.ts';
+import { Secret } from '../../../../../shared/trust/secret.ts';
+import { oneProfile, replyFor, writeProfiles } from '../../../../../test/support/profiles.ts';
+import type { HelperInput } from '../../../model/helper.ts';
+import { ProfileError } from '../../../model/profile.ts';
+import { ProfileFiles, readBounded } from '../files.ts';
+import { loadProfiles } from '../load.ts';
+import { ProfileHelper } from '../profile-helper.ts';
+import { ProfileSource } from '../profile-source.ts';
+import { SiteSecrets } from './site-secrets.ts';
+import { filesPerPoll } from './watched-directory.ts';
 
 const features = { jwt: true, ed25519: true, upgrades: true, nodeCa: true, sshCa: true };
 const yamlOf = (content = '{{ secrets.pw }}', names = 'pw') =>

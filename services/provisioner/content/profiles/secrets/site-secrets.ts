@@ -1,12 +1,12 @@
 // Provides the secrets that a profile set lists, from the store or from files that it polls.
 
 import { join } from 'node:path';
-import { Secret } from '../../../../../shared/trust/secret.js';
-import type { ProfileSet } from '../profile-set.js';
-import { firstProblemOf, isPerNode, type ListedSecret, problemOf, secretWarning } from '../secret-values.js';
-import { withKeyedRevision } from './digests.js';
-import type { StoredSecrets } from './stored-secrets.js';
-import { WatchedSecret } from './watched-secret.js';
+import { Secret } from '../../../../../shared/trust/secret.ts';
+import type { ProfileSet } from '../profile-set.ts';
+import { firstProblemOf, isPerNode, type ListedSecret, problemOf, secretWarning } from '../secret-values.ts';
+import { withKeyedRevision } from './digests.ts';
+import type { StoredSecrets } from './stored-secrets.ts';
+import { WatchedSecret } from './watched-secret.ts';
 
 export interface SecretProblem {
   /** The name under which the profiles list the secret. */

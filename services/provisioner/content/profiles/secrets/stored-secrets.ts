@@ -1,8 +1,8 @@
 // The decrypted secrets of the store at one moment.
 
-import type { SecretAddress } from '../../../../../shared/model/secret-name.js';
-import type { ListedSecret } from '../secret-values.js';
-import { KeyFit, type OpenedValue } from './key-fit.js';
+import type { SecretAddress } from '../../../../../shared/model/secret-name.ts';
+import type { ListedSecret } from '../secret-values.ts';
+import { KeyFit, type OpenedValue } from './key-fit.ts';
 
 export interface StoredValue extends SecretAddress, OpenedValue {
   readonly by: string;

@@ -2,10 +2,10 @@
 
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { versionOf } from '../../../../../shared/files/file-version.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { ProfileError } from '../../../model/profile.js';
-import { describeReadError } from '../files.js';
+import { versionOf } from '../../../../../shared/files/file-version.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { ProfileError } from '../../../model/profile.ts';
+import { describeReadError } from '../files.ts';
 import {
   type MissingSecret,
   maxConcurrentReads,
@@ -13,8 +13,8 @@ import {
   maxSecretBytes,
   type NodeSecrets,
   nodeFilesAmong,
-} from '../secret-values.js';
-import { WatchedFile } from './watched-file.js';
+} from '../secret-values.ts';
+import { WatchedFile } from './watched-file.ts';
 
 /** A write to an existing file does not change its directory, so each poll also checks this many files in turn. */
 export const filesPerPoll = 250;

@@ -1,9 +1,9 @@
 // Tracks the file of one secret.
 
-import { versionOf } from '../../../../../shared/files/file-version.js';
-import { ProfileError } from '../../../model/profile.js';
-import { decodeProfileText, describeReadError, readBounded } from '../files.js';
-import { maxSecretBytes, parseSecret, problemOf, type SecretValue } from '../secret-values.js';
+import { versionOf } from '../../../../../shared/files/file-version.ts';
+import { ProfileError } from '../../../model/profile.ts';
+import { decodeProfileText, describeReadError, readBounded } from '../files.ts';
+import { maxSecretBytes, parseSecret, problemOf, type SecretValue } from '../secret-values.ts';
 
 export class WatchedFile {
   readonly path: string;

@@ -1,10 +1,10 @@
 // Tracks one listed secret, whose path can be a shared file or a directory of the nodes' own files.
 
 import { stat } from 'node:fs/promises';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { isPerNode, type ListedSecret } from '../secret-values.js';
-import { WatchedDirectory } from './watched-directory.js';
-import { WatchedFile } from './watched-file.js';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { isPerNode, type ListedSecret } from '../secret-values.ts';
+import { WatchedDirectory } from './watched-directory.ts';
+import { WatchedFile } from './watched-file.ts';
 
 export class WatchedSecret {
   readonly path: string;

@@ -1,14 +1,14 @@
 // Makes one attempt of a node call. Shortens the deadline during shutdown, and aborts the call if the run
 // must end.
 
-import type { Timer } from '../../../../../shared/async/clock.js';
-import { maskFailure } from '../../../../../shared/masking/failure-message.js';
-import type { StepName } from '../../../model/event.js';
-import { type CallFailure, type CallLimits, NodeCallError } from '../../../model/node-agent.js';
-import type { NodeRpc } from '../../node-client/node-client.js';
-import { rpcOf } from '../progress.js';
-import type { RunContext } from '../run-context.js';
-import { endWithFailure } from '../spans.js';
+import type { Timer } from '../../../../../shared/async/clock.ts';
+import { maskFailure } from '../../../../../shared/masking/failure-message.ts';
+import type { StepName } from '../../../model/event.ts';
+import { type CallFailure, type CallLimits, NodeCallError } from '../../../model/node-agent.ts';
+import type { NodeRpc } from '../../node-client/node-client.ts';
+import { rpcOf } from '../progress.ts';
+import type { RunContext } from '../run-context.ts';
+import { endWithFailure } from '../spans.ts';
 
 export type Attempt<T> =
   | { readonly kind: 'REPLY'; readonly value: T }

@@ -5,9 +5,9 @@ import {
   refused,
   status,
   timedOut,
-} from '../../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness, upgradeHarness } from '../../../../../test/support/harnesses/run-harness.js';
-import type { Interruption } from '../../../model/outcome.js';
+} from '../../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness, upgradeHarness } from '../../../../../test/support/harnesses/run-harness.ts';
+import type { Interruption } from '../../../model/outcome.ts';
 
 const done: Fault = { kind: 'LOSE_REPLY', failure: dropped };
 const undone: Fault = { kind: 'FAIL', failure: dropped };

@@ -7,9 +7,9 @@ import {
   refused,
   status,
   timedOut,
-} from '../../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../../test/support/harnesses/run-harness.js';
-import type { CallFailure } from '../../../model/node-agent.js';
+} from '../../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../../test/support/harnesses/run-harness.ts';
+import type { CallFailure } from '../../../model/node-agent.ts';
 
 /** Failures that leave a call's result unknown. */
 const losses: readonly (readonly [string, CallFailure])[] = [

@@ -1,7 +1,7 @@
 import { expect, test, vi } from 'vitest';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { identity } from '../../../../../test/support/node-events.js';
-import { type NodeTask, NodeTasks } from './node-tasks.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { identity } from '../../../../../test/support/node-events.ts';
+import { type NodeTask, NodeTasks } from './node-tasks.ts';
 
 const busy = async () => ({ why: 'busy', isTransient: true });
 

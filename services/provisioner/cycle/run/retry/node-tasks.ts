@@ -1,12 +1,12 @@
 // Runs at most one background task for each node, outside any run, and retries it with backoff.
 
-import { type BackoffOptions, backoffMs } from '../../../../../shared/async/backoff.js';
-import { sleep } from '../../../../../shared/async/clock.js';
-import { messageOf } from '../../../../../shared/errors.js';
-import type { Identity } from '../../../../../shared/model/identity.js';
-import { NodeCallError } from '../../../model/node-agent.js';
-import type { Runtime } from '../../../model/runtime.js';
-import { isTransient, showsAnotherCertificate } from './retry-policy.js';
+import { type BackoffOptions, backoffMs } from '../../../../../shared/async/backoff.ts';
+import { sleep } from '../../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../../shared/errors.ts';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import { NodeCallError } from '../../../model/node-agent.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import { isTransient, showsAnotherCertificate } from './retry-policy.ts';
 
 /** Why an attempt failed, and whether another may succeed. */
 export interface TaskFailure {

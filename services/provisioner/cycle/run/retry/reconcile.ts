@@ -1,8 +1,8 @@
 // Pure functions that work out the result of a call whose reply was lost, from the node's run status.
 
-import type { CallFailure, RunStatus } from '../../../model/node-agent.js';
-import type { Outcome } from '../../../model/outcome.js';
-import { aboutToStop, isTransient, takenOver } from './retry-policy.js';
+import type { CallFailure, RunStatus } from '../../../model/node-agent.ts';
+import type { Outcome } from '../../../model/outcome.ts';
+import { aboutToStop, isTransient, takenOver } from './retry-policy.ts';
 
 /** The state of a node that has rebooted. */
 export type AfterReboot =

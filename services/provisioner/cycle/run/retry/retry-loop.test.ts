@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { dropped, refused, status, timedOut } from '../../../../../test/support/fakes/fake-node-agent.js';
-import { RunHarness } from '../../../../../test/support/harnesses/run-harness.js';
-import type { CallFailure } from '../../../model/node-agent.js';
+import { dropped, refused, status, timedOut } from '../../../../../test/support/fakes/fake-node-agent.ts';
+import { RunHarness } from '../../../../../test/support/harnesses/run-harness.ts';
+import type { CallFailure } from '../../../model/node-agent.ts';
 
 const fail = (failure: CallFailure) => ({ kind: 'FAIL', failure }) as const;
 const locked = (retryAfterMs?: number) =>

@@ -1,15 +1,15 @@
 // The retry loop for every call that a step makes to its node. Handles cancellation, deadlines, backoff and
 // the reconciliation of lost replies.
 
-import { backoffMs } from '../../../../../shared/async/backoff.js';
-import type { StepName } from '../../../model/event.js';
-import type { Caller, CallFailure, CallLimits } from '../../../model/node-agent.js';
-import type { Outcome } from '../../../model/outcome.js';
-import type { NodeRpc } from '../../node-client/node-client.js';
-import { type RunContext, reportFailedAttempt } from '../run-context.js';
-import { wait } from '../wait.js';
-import { attemptOnce, minAttemptMs } from './attempt.js';
-import type { Reconciliation, StatusAnswer } from './reconcile.js';
+import { backoffMs } from '../../../../../shared/async/backoff.ts';
+import type { StepName } from '../../../model/event.ts';
+import type { Caller, CallFailure, CallLimits } from '../../../model/node-agent.ts';
+import type { Outcome } from '../../../model/outcome.ts';
+import type { NodeRpc } from '../../node-client/node-client.ts';
+import { type RunContext, reportFailedAttempt } from '../run-context.ts';
+import { wait } from '../wait.ts';
+import { attemptOnce, minAttemptMs } from './attempt.ts';
+import type { Reconciliation, StatusAnswer } from './reconcile.ts';
 import {
   classifyFailure,
   describe,
@@ -18,8 +18,8 @@ import {
   mayHaveHadEffect,
   showsAnotherCertificate,
   showsFenceAccepted,
-} from './retry-policy.js';
-import { inspectAfterReboot, queryRunStatus } from './run-status.js';
+} from './retry-policy.ts';
+import { inspectAfterReboot, queryRunStatus } from './run-status.ts';
 
 const backoff = { initialMs: 500, maxMs: 5_000 };
 

@@ -1,11 +1,11 @@
 // Pure functions that classify a failed node call: retry it, start the run over, or end the run.
 
-import { maxFence } from '../../../../../shared/grpc/node-metadata.js';
-import { parseAgentReason } from '../../../../../shared/grpc/reasons.js';
-import type { StepName } from '../../../model/event.js';
-import type { CallCode, CallFailure } from '../../../model/node-agent.js';
-import type { FailureReason, Outcome } from '../../../model/outcome.js';
-import { rejectionCause } from '../../../model/outcome.js';
+import { maxFence } from '../../../../../shared/grpc/node-metadata.ts';
+import { parseAgentReason } from '../../../../../shared/grpc/reasons.ts';
+import type { StepName } from '../../../model/event.ts';
+import type { CallCode, CallFailure } from '../../../model/node-agent.ts';
+import type { FailureReason, Outcome } from '../../../model/outcome.ts';
+import { rejectionCause } from '../../../model/outcome.ts';
 
 export type RetryDecision =
   /** Retry after at least `waitMs`. */

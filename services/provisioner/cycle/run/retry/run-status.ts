@@ -1,19 +1,19 @@
 // Queries a node's run status after a lost reply or a reboot.
 
-import type { AgentReason } from '../../../../../shared/grpc/reasons.js';
-import type { StepName } from '../../../model/event.js';
+import type { AgentReason } from '../../../../../shared/grpc/reasons.ts';
+import type { StepName } from '../../../model/event.ts';
 import type {
   CallFailure,
   CallLimits,
   NodeAgent,
   NodeDescription,
   RunStatus,
-} from '../../../model/node-agent.js';
-import { type RunContext, required } from '../run-context.js';
-import type { Session } from '../session.js';
-import { type Attempt, attemptOnce } from './attempt.js';
-import type { AfterReboot, StatusAnswer } from './reconcile.js';
-import { showsAnotherCertificate } from './retry-policy.js';
+} from '../../../model/node-agent.ts';
+import { type RunContext, required } from '../run-context.ts';
+import type { Session } from '../session.ts';
+import { type Attempt, attemptOnce } from './attempt.ts';
+import type { AfterReboot, StatusAnswer } from './reconcile.ts';
+import { showsAnotherCertificate } from './retry-policy.ts';
 
 /** Queries the run's status once. */
 export async function queryRunStatus(

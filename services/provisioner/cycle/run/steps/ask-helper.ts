@@ -1,12 +1,12 @@
 // HELPER step: calls the site's profiles or helper, which decide the node's configuration.
 
-import { HelperError, type HelperReply } from '../../../model/helper.js';
-import { ProfileError } from '../../../model/profile.js';
-import { deferralOf, refusalOf } from '../decision.js';
-import { cancelledByBreaker } from '../helper-breaker.js';
-import { failStep, inputOf, type RunContext, required, type StepResult } from '../run-context.js';
-import { usesNodeKey } from './enrol.js';
-import { orDeferral } from './store-delivery.js';
+import { HelperError, type HelperReply } from '../../../model/helper.ts';
+import { ProfileError } from '../../../model/profile.ts';
+import { deferralOf, refusalOf } from '../decision.ts';
+import { cancelledByBreaker } from '../helper-breaker.ts';
+import { failStep, inputOf, type RunContext, required, type StepResult } from '../run-context.ts';
+import { usesNodeKey } from './enrol.ts';
+import { orDeferral } from './store-delivery.ts';
 
 /** Calls the profiles or the helper, and then {@link noteRefusal}. */
 export async function askAndNoteRefusal(run: RunContext): Promise<StepResult> {

@@ -1,16 +1,16 @@
 // CONFIGURE step: sends the whole configuration in one call. The first attempt is the run's point of no
 // return.
 
-import { supportOf } from '../../../model/helper.js';
-import { type Caller, type CallLimits, NodeCallError } from '../../../model/node-agent.js';
-import { configurationDigestOf } from '../../node-client/convert.js';
-import { configurationFrom } from '../configuration.js';
-import { configurationRefusal } from '../decision.js';
-import { reconcileConfigure } from '../retry/reconcile.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { describe } from '../retry/retry-policy.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { expiryForAgent, sentConfiguration } from '../sent-credentials.js';
+import { supportOf } from '../../../model/helper.ts';
+import { type Caller, type CallLimits, NodeCallError } from '../../../model/node-agent.ts';
+import { configurationDigestOf } from '../../node-client/convert.ts';
+import { configurationFrom } from '../configuration.ts';
+import { configurationRefusal } from '../decision.ts';
+import { reconcileConfigure } from '../retry/reconcile.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { describe } from '../retry/retry-policy.ts';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
+import { expiryForAgent, sentConfiguration } from '../sent-credentials.ts';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const refusal = refusalOfReply(run);

@@ -1,11 +1,11 @@
 // UPDATE_RELEASE step of a managed node: has the node download its agent release. If that takes long, the run ends
 // before any certificate is issued, and a later run continues.
 
-import type { DownloadProgress } from '../../../../../shared/model/agent-upgrade.js';
-import { downloadDeferral } from '../../../model/agent-upgrade.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { type RunContext, required, type StepResult } from '../run-context.js';
-import { wait } from '../wait.js';
+import type { DownloadProgress } from '../../../../../shared/model/agent-upgrade.ts';
+import { downloadDeferral } from '../../../model/agent-upgrade.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { type RunContext, required, type StepResult } from '../run-context.ts';
+import { wait } from '../wait.ts';
 
 /** Enough for a fast link, which then needs only one run. The run holds a worker meanwhile. */
 const maxWaitMs = 10_000;

@@ -1,14 +1,14 @@
 // ENROL step: binds the name to the node's key, or checks the existing binding. For a node with a key, it takes the
 // place of the token check in GET_JWT.
 
-import { type Applicant, proofOutdated, type Rejection } from '../../../model/binding.js';
-import type { StepName } from '../../../model/event.js';
-import { joinCallTimeoutMs } from '../../../model/join.js';
-import { isProofDue, maxProofs } from '../../../model/run-bindings.js';
-import { attestationTimeoutMs } from '../../../model/tpm.js';
-import { callNode } from '../retry/retry-loop.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { recheckToken } from '../token-check.js';
+import { type Applicant, proofOutdated, type Rejection } from '../../../model/binding.ts';
+import type { StepName } from '../../../model/event.ts';
+import { joinCallTimeoutMs } from '../../../model/join.ts';
+import { isProofDue, maxProofs } from '../../../model/run-bindings.ts';
+import { attestationTimeoutMs } from '../../../model/tpm.ts';
+import { callNode } from '../retry/retry-loop.ts';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
+import { recheckToken } from '../token-check.ts';
 
 const proofCalls = {
   JWT_DUE: { rpc: 'GetJoinJwt', timeoutMs: joinCallTimeoutMs },

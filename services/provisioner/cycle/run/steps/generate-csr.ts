@@ -1,10 +1,10 @@
 // GENERATE_CSR step: fetches a certificate signing request and validates its key and names. The
 // request is never cached, because an earlier one may already have been signed.
 
-import { checkCsr } from '../../../content/csr/csr.js';
-import { CsrError } from '../../../content/csr/csr-error.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { failStep, type RunContext, type StepResult } from '../run-context.js';
+import { checkCsr } from '../../../content/csr/csr.ts';
+import { CsrError } from '../../../content/csr/csr-error.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { failStep, type RunContext, type StepResult } from '../run-context.ts';
 
 export async function generateCsr(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();

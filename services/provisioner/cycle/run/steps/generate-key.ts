@@ -1,9 +1,9 @@
 // GENERATE_KEY step: the node generates an ed25519 key and proves possession by signing a single-purpose
 // challenge.
 
-import { verifyChallenge } from '../../../../../shared/trust/challenge.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.js';
+import { verifyChallenge } from '../../../../../shared/trust/challenge.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.ts';
 
 export async function generateKey(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.key;

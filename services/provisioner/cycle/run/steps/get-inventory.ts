@@ -1,8 +1,8 @@
 // GET_INVENTORY step: fetches the node's facts for the helper, unless a cached inventory is still fresh.
 
-import { inventoryTtlIntervals } from '../../../model/inventory.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { cacheFetched, type RunContext, type StepResult } from '../run-context.js';
+import { inventoryTtlIntervals } from '../../../model/inventory.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { cacheFetched, type RunContext, type StepResult } from '../run-context.ts';
 
 export async function getInventory(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.inventory;

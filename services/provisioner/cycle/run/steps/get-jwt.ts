@@ -1,12 +1,12 @@
 // GET_JWT step: fetches the node's provisioning token and X25519 public key. The token must be signed by the
 // site and contain the secret that the run's proof used. If the site uses the node's key, ENROL checks it instead.
 
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import type { FailureReason } from '../../../model/outcome.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.js';
-import { recheckToken, verifyToken } from '../token-check.js';
-import { usesNodeKey } from './enrol.js';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import type { FailureReason } from '../../../model/outcome.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { cacheFetched, failStep, type RunContext, type StepResult } from '../run-context.ts';
+import { recheckToken, verifyToken } from '../token-check.ts';
+import { usesNodeKey } from './enrol.ts';
 
 export async function getJwt(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.token;

@@ -1,11 +1,11 @@
 // IDENTIFY step: checks the node's identity, provisioning mode and features. The boot ID in the reply takes
 // precedence over the one in the sighting.
 
-import type { NodeDescription } from '../../../model/node-agent.js';
-import type { Outcome } from '../../../model/outcome.js';
-import { callNode } from '../retry/retry-loop.js';
-import type { Fetched } from '../run.js';
-import { failStep, type RunContext, type StepResult } from '../run-context.js';
+import type { NodeDescription } from '../../../model/node-agent.ts';
+import type { Outcome } from '../../../model/outcome.ts';
+import { callNode } from '../retry/retry-loop.ts';
+import type { Fetched } from '../run.ts';
+import { failStep, type RunContext, type StepResult } from '../run-context.ts';
 
 export async function identify(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const startedAt = run.clock.monotonic();

@@ -1,8 +1,8 @@
 // ISSUE_CERTIFICATES step: signs the requested certificates, once per pass so that Configure retries are identical.
 
-import { failStep, type RunContext, reportFailedAttempt, required, type StepResult } from '../run-context.js';
-import { certificatesToIssue } from '../sent-credentials.js';
-import { unlessCancelled } from '../wait.js';
+import { failStep, type RunContext, reportFailedAttempt, required, type StepResult } from '../run-context.ts';
+import { certificatesToIssue } from '../sent-credentials.ts';
+import { unlessCancelled } from '../wait.ts';
 
 const step = 'ISSUE_CERTIFICATES';
 

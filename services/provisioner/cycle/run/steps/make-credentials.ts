@@ -2,16 +2,16 @@
 // retries are identical. If signing is unavailable, the run waits instead of failing the node. A renewal fails, so
 // that the node's certificates can be renewed without the token.
 
-import { messageOf } from '../../../../../shared/errors.js';
-import { encryptKey, newX25519Pair, sharedSecret } from '../../../../../shared/trust/key-transfer.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import type { ServerTokenIssuer } from '../../../../../shared/trust/server-token.js';
-import type { FailureReason } from '../../../model/outcome.js';
-import type { EncryptedKey } from '../configuration.js';
-import { decideCredentials } from '../decision.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { replaces } from '../sent-credentials.js';
-import { unlessCancelled, wait } from '../wait.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { encryptKey, newX25519Pair, sharedSecret } from '../../../../../shared/trust/key-transfer.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import type { ServerTokenIssuer } from '../../../../../shared/trust/server-token.ts';
+import type { FailureReason } from '../../../model/outcome.ts';
+import type { EncryptedKey } from '../configuration.ts';
+import { decideCredentials } from '../decision.ts';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
+import { replaces } from '../sent-credentials.ts';
+import { unlessCancelled, wait } from '../wait.ts';
 
 const pollIntervalMs = 1_000;
 

@@ -1,10 +1,10 @@
 // PREPARE_CERTIFICATES step: checks that the requested certificates can be issued, then fetches the keys to certify.
 
-import type { WantedKeys } from '../../../model/node-agent.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
-import { certificatesToIssue } from '../sent-credentials.js';
-import { refusalOfReply } from './configure.js';
+import type { WantedKeys } from '../../../model/node-agent.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
+import { certificatesToIssue } from '../sent-credentials.ts';
+import { refusalOfReply } from './configure.ts';
 
 export async function prepareCertificates(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const request = required(certificatesToIssue(run), 'the certificate request');

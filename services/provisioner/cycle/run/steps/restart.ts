@@ -1,8 +1,8 @@
 // RESTART step: restarts the node into its new configuration. Always attempted after a successful Configure.
 
-import { reconcileRestart } from '../retry/reconcile.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { type RunContext, required, type StepResult } from '../run-context.js';
+import { reconcileRestart } from '../retry/reconcile.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { type RunContext, required, type StepResult } from '../run-context.ts';
 
 export async function restart(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const configurationDigest = required(run.configurationDigest, 'the configuration');

@@ -1,12 +1,12 @@
 // SHUTDOWN step: shuts the node down at the helper's request. If the node refuses, the step only logs a
 // warning.
 
-import type { Outcome } from '../../../model/outcome.js';
-import { helperMessage } from '../decision.js';
-import { reconcileShutdown } from '../retry/reconcile.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { describe } from '../retry/retry-policy.js';
-import { type RunContext, required, type StepResult } from '../run-context.js';
+import type { Outcome } from '../../../model/outcome.ts';
+import { helperMessage } from '../decision.ts';
+import { reconcileShutdown } from '../retry/reconcile.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { describe } from '../retry/retry-policy.ts';
+import { type RunContext, required, type StepResult } from '../run-context.ts';
 
 export async function shutDown(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const message = helperMessage(required(run.reply, "the helper's reply"));

@@ -1,15 +1,15 @@
 // Stores a run's delivery before Configure, for later plans, updates and renewals.
 
-import { messageOf } from '../../../../../shared/errors.js';
-import { credentialId } from '../../../../../shared/model/installation.js';
-import { clockSkewMs } from '../../../content/certificates/signer.js';
-import type { Rejection } from '../../../model/binding.js';
-import { termsOf } from '../../../model/delivery.js';
-import { type DeliveryMatch, matchDeliveries } from '../../../model/delivery-match.js';
-import type { RunContext, StepResult } from '../run-context.js';
-import { inputOf, required } from '../run-context.js';
-import { certificatesAfter, credentialExpiry, sentCredentials } from '../sent-credentials.js';
-import { usesNodeKey } from './enrol.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { credentialId } from '../../../../../shared/model/installation.ts';
+import { clockSkewMs } from '../../../content/certificates/signer.ts';
+import type { Rejection } from '../../../model/binding.ts';
+import { termsOf } from '../../../model/delivery.ts';
+import { type DeliveryMatch, matchDeliveries } from '../../../model/delivery-match.ts';
+import type { RunContext, StepResult } from '../run-context.ts';
+import { inputOf, required } from '../run-context.ts';
+import { certificatesAfter, credentialExpiry, sentCredentials } from '../sent-credentials.ts';
+import { usesNodeKey } from './enrol.ts';
 
 const storeRetryMs = 5_000;
 

@@ -1,12 +1,12 @@
 // UPDATE_RELEASE step: installs the release that the helper requests. The node restarts into provisioning
 // mode, and the next run configures it.
 
-import type { Release } from '../../../model/node-agent.js';
-import { decideUpgrade, type UpgradeFailure } from '../decision.js';
-import { reconcileUpdateRelease } from '../retry/reconcile.js';
-import { asCaller, callNode } from '../retry/retry-loop.js';
-import { isOperationFailure } from '../retry/retry-policy.js';
-import { failStep, type RunContext, required, type StepResult } from '../run-context.js';
+import type { Release } from '../../../model/node-agent.ts';
+import { decideUpgrade, type UpgradeFailure } from '../decision.ts';
+import { reconcileUpdateRelease } from '../retry/reconcile.ts';
+import { asCaller, callNode } from '../retry/retry-loop.ts';
+import { isOperationFailure } from '../retry/retry-policy.ts';
+import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
 
 export async function updateRelease(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const { version: from, upgradable } = required(run.inventory, 'the inventory');

@@ -1,6 +1,6 @@
 // Checks the writes of a cluster member of 0.6.0, which reports them only in answer to a flush. Remove it in 0.8.0.
 
-import type { SurveyPeers } from '../coverage.js';
+import type { SurveyPeers } from '../coverage.ts';
 
 type Answers = Awaited<ReturnType<SurveyPeers>>;
 

@@ -11,10 +11,10 @@ import {
   run,
   until,
   waits,
-} from '../../../../../test/support/harnesses/waits-harness.js';
-import type { ReleaseCause } from '../../../model/event.js';
-import type { OutcomeKind } from '../../../model/outcome.js';
-import type { HostSituation, ShownRun } from './wait.js';
+} from '../../../../../test/support/harnesses/waits-harness.ts';
+import type { ReleaseCause } from '../../../model/event.ts';
+import type { OutcomeKind } from '../../../model/outcome.ts';
+import type { HostSituation, ShownRun } from './wait.ts';
 
 describe('a held host', () => {
   const held: HostSituation = { state: 'HELD', until };

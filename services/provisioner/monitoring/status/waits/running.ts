@@ -1,9 +1,9 @@
 // Computes the wait of a running host: for the node, the helper, a helper slot or signing credentials.
 
-import { count, joinSentences } from '../../../../../shared/text.js';
-import type { LastAttemptError, RunProgress, RunWait } from '../../../cycle/run/progress.js';
-import { colon, formatSpan } from '../../diagnosis/format.js';
-import type { Wait, WaitContext } from './wait.js';
+import { count, joinSentences } from '../../../../../shared/text.ts';
+import type { LastAttemptError, RunProgress, RunWait } from '../../../cycle/run/progress.ts';
+import { colon, formatSpan } from '../../diagnosis/format.ts';
+import type { Wait, WaitContext } from './wait.ts';
 
 /** @param progress with times in Unix milliseconds */
 export function runWaits(progress: RunProgress, context: WaitContext): Wait[] {

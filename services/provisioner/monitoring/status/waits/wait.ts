@@ -1,8 +1,8 @@
 // Types for a host's waits and the inputs from which they are computed. Times are Unix milliseconds.
 
-import type { BreakerStatus } from '../../../cycle/queue/breaker.js';
-import type { RunProgress } from '../../../cycle/run/progress.js';
-import type { NodeRecord, RecordedRun } from '../../../model/node-record.js';
+import type { BreakerStatus } from '../../../cycle/queue/breaker.ts';
+import type { RunProgress } from '../../../cycle/run/progress.ts';
+import type { NodeRecord, RecordedRun } from '../../../model/node-record.ts';
 
 export type WaitCause =
   /** A free worker; the host is queued. */

@@ -6,8 +6,8 @@ import {
   now,
   pause,
   waits,
-} from '../../../../../test/support/harnesses/waits-harness.js';
-import type { HostSituation } from './wait.js';
+} from '../../../../../test/support/harnesses/waits-harness.ts';
+import type { HostSituation } from './wait.ts';
 
 describe('a queued host', () => {
   const second: HostSituation = { state: 'QUEUED', position: 13 };

@@ -1,11 +1,11 @@
 // Computes a host's waits, each with its cause and its deadline. All functions are pure.
 
-import { count } from '../../../../../shared/text.js';
-import { backoffLeftMs } from '../../../model/node-past.js';
-import type { RecordedRun } from '../../../model/node-record.js';
-import { colon, formatSpan, formatTimestamp } from '../../diagnosis/format.js';
-import { runWaits } from './running.js';
-import type { HostFacts, Wait, WaitContext } from './wait.js';
+import { count } from '../../../../../shared/text.ts';
+import { backoffLeftMs } from '../../../model/node-past.ts';
+import type { RecordedRun } from '../../../model/node-record.ts';
+import { colon, formatSpan, formatTimestamp } from '../../diagnosis/format.ts';
+import { runWaits } from './running.ts';
+import type { HostFacts, Wait, WaitContext } from './wait.ts';
 
 /** Returns the host's waits, the most important first. Empty if the host is not waiting. */
 export function waitsOf(host: HostFacts, context: WaitContext): Wait[] {

@@ -1,6 +1,6 @@
 // The shared event log's write buffer, bounded in size. When it is full, a gap replaces the oldest events.
 
-import type { UnnumberedRecord } from '../../store/shared-log-store.js';
+import type { UnnumberedRecord } from '../../store/shared-log-store.ts';
 
 export interface NumberedBatch {
   readonly number: number;

@@ -1,13 +1,13 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { silentLogger } from '../../../../../shared/telemetry/logger.js';
+import { silentLogger } from '../../../../../shared/telemetry/logger.ts';
 import {
   dataFolder,
   numbers,
   startEventLog,
   untilCommitted,
-} from '../../../../../test/support/harnesses/event-log-harness.js';
-import type { EventLogOptions } from './event-log.js';
+} from '../../../../../test/support/harnesses/event-log-harness.ts';
+import type { EventLogOptions } from './event-log.ts';
 
 describe('an event log that cannot be written', () => {
   it('reports a short outage, and writes the buffered events afterwards', async () => {

@@ -4,7 +4,7 @@ import {
   numbers,
   startEventLog,
   untilCommitted,
-} from '../../../../../test/support/harnesses/event-log-harness.js';
+} from '../../../../../test/support/harnesses/event-log-harness.ts';
 
 describe('the event log', () => {
   it('exposes encoded events in order once they are committed', async () => {

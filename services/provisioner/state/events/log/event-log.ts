@@ -2,22 +2,22 @@
 // are committed. Publishing never blocks, even if the disk fails.
 
 import { randomUUID } from 'node:crypto';
-import type { Timer } from '../../../../../shared/async/clock.js';
-import { messageOf } from '../../../../../shared/errors.js';
-import type { ProvisioningEvent } from '../../../model/event.js';
-import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.js';
-import type { Runtime } from '../../../model/runtime.js';
-import { type LogStore, StoreError } from '../../store/log-store.js';
-import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.js';
-import type { EventStore } from './event-store.js';
-import { FlushWaiters } from './flush-waiters.js';
-import { headerOf } from './header.js';
-import { type Moment, PendingEvents } from './pending.js';
-import { readItems } from './reading.js';
-import { Retention, type RetentionLimits } from './retention.js';
-import type { EventLogStatus } from './status.js';
-import { readTimeline } from './timeline.js';
-import { WritePacer } from './write-pacer.js';
+import type { Timer } from '../../../../../shared/async/clock.ts';
+import { messageOf } from '../../../../../shared/errors.ts';
+import type { ProvisioningEvent } from '../../../model/event.ts';
+import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import { type LogStore, StoreError } from '../../store/log-store.ts';
+import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.ts';
+import type { EventStore } from './event-store.ts';
+import { FlushWaiters } from './flush-waiters.ts';
+import { headerOf } from './header.ts';
+import { type Moment, PendingEvents } from './pending.ts';
+import { readItems } from './reading.ts';
+import { Retention, type RetentionLimits } from './retention.ts';
+import type { EventLogStatus } from './status.ts';
+import { readTimeline } from './timeline.ts';
+import { WritePacer } from './write-pacer.ts';
 
 /** The metadata that the log assigns to an event. */
 export interface Envelope {

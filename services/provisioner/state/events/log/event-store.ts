@@ -1,9 +1,9 @@
 // The interface that the embedded and the shared event log both implement, and a bounded flush for readers.
 
-import { type Clock, waitAtMost } from '../../../../../shared/async/clock.js';
-import type { EventSink } from '../../../model/event.js';
-import type { EventLogReader, LogEvent } from '../../../model/log-reader.js';
-import type { EventLogStatus } from './status.js';
+import { type Clock, waitAtMost } from '../../../../../shared/async/clock.ts';
+import type { EventSink } from '../../../model/event.ts';
+import type { EventLogReader, LogEvent } from '../../../model/log-reader.ts';
+import type { EventLogStatus } from './status.ts';
 
 /** `publish` never blocks. Readers see an event once it is durable. */
 export interface EventStore extends EventSink, EventLogReader {

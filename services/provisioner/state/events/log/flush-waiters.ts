@@ -1,6 +1,6 @@
 // Tracks callers that wait for buffered events to be committed.
 
-import { StoreError } from '../../store/log-store.js';
+import { StoreError } from '../../store/log-store.ts';
 
 interface Waiter {
   readonly until: number;

@@ -1,7 +1,7 @@
 // Extracts the fields of an event that filters match on.
 
-import type { ProvisioningEvent } from '../../../model/event.js';
-import type { EventHeader } from '../../../model/log-reader.js';
+import type { ProvisioningEvent } from '../../../model/event.ts';
+import type { EventHeader } from '../../../model/log-reader.ts';
 
 export function headerOf(event: ProvisioningEvent): EventHeader {
   return {

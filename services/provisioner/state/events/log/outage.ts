@@ -1,7 +1,7 @@
 // Tracks and logs database outages. An outage lasts while any kind of operation is failing.
 
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { DatabaseHealth } from '../../store/database-health.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { DatabaseHealth } from '../../store/database-health.ts';
 
 type Operation = 'poll' | 'write';
 

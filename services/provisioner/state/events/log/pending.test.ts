@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/record.js';
-import { PendingEvents } from './pending.js';
+import { type EventRecord, firstOf, type LogRecord, lastOf } from '../../store/record.ts';
+import { PendingEvents } from './pending.ts';
 
 const later = { at: 2_000, monotonic: 1_000 };
 /** With its overhead, an event of this size fills a quarter of the buffer. */

@@ -1,7 +1,7 @@
 // The event log's write buffer, bounded in size. The oldest events are dropped first, and a gap record takes the
 // place of their sequence numbers.
 
-import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from '../../store/record.js';
+import { type EventRecord, firstOf, type GapRecord, type LogRecord, lastOf } from '../../store/record.ts';
 
 interface PendingRecord {
   readonly record: LogRecord;

@@ -1,8 +1,8 @@
 // Reads the events and gaps after a sequence number. Events that retention has removed are returned as a gap.
 
-import type { LogItem } from '../../../model/log-reader.js';
-import type { LogStore } from '../../store/log-store.js';
-import { firstOf } from '../../store/record.js';
+import type { LogItem } from '../../../model/log-reader.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { firstOf } from '../../store/record.ts';
 
 export interface ItemRange {
   /** Reading starts after this sequence number. */

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { RetentionClock } from './retention-clock.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { RetentionClock } from './retention-clock.ts';
 
 const hour = 3_600_000;
 const day = 24 * hour;

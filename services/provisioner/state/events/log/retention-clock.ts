@@ -1,6 +1,6 @@
 // The time that age retention uses. It follows the wall clock, but does not expire events because that clock jumped.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
 
 /** How long a new process waits before it expires events, so that a clock that is wrong at boot can be corrected. */
 const startDelayMs = 3_600_000;

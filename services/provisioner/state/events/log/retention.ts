@@ -1,9 +1,9 @@
 // Finds the records that exceed the event log's count or age limit.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
-import type { LogStore } from '../../store/log-store.js';
-import { lastOf, type StoredRecord } from '../../store/record.js';
-import { RetentionClock } from './retention-clock.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { lastOf, type StoredRecord } from '../../store/record.ts';
+import { RetentionClock } from './retention-clock.ts';
 
 export interface RetentionLimits {
   readonly maxCount: number;

@@ -1,18 +1,18 @@
 // The event log of a cluster member. It polls the shared head for other members' events, and applies retention.
 
-import { sleep } from '../../../../../shared/async/clock.js';
-import { repeat } from '../../../../../shared/async/repeat.js';
-import { Semaphore } from '../../../../../shared/async/semaphore.js';
-import type { ProvisioningEvent } from '../../../model/event.js';
-import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.js';
-import { StoreError } from '../../store/log-store.js';
-import { firstOf, type StoredRecord } from '../../store/record.js';
-import type { LogHead, SharedLogStore } from '../../store/shared-log-store.js';
-import type { EventStore } from './event-store.js';
-import { OutageTracker } from './outage.js';
-import { RetentionClock } from './retention-clock.js';
-import { type SharedLogOptions, SharedWriter } from './shared-writer.js';
-import type { EventLogStatus } from './status.js';
+import { sleep } from '../../../../../shared/async/clock.ts';
+import { repeat } from '../../../../../shared/async/repeat.ts';
+import { Semaphore } from '../../../../../shared/async/semaphore.ts';
+import type { ProvisioningEvent } from '../../../model/event.ts';
+import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.ts';
+import { StoreError } from '../../store/log-store.ts';
+import { firstOf, type StoredRecord } from '../../store/record.ts';
+import type { LogHead, SharedLogStore } from '../../store/shared-log-store.ts';
+import type { EventStore } from './event-store.ts';
+import { OutageTracker } from './outage.ts';
+import { RetentionClock } from './retention-clock.ts';
+import { type SharedLogOptions, SharedWriter } from './shared-writer.ts';
+import type { EventLogStatus } from './status.ts';
 
 /** Bounds the delay of other members' events. Unlike LISTEN, a poll also detects outages and restores. */
 const pollMs = 100;

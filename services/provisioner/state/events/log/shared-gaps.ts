@@ -1,9 +1,9 @@
 // Records a gap for each process that went silent without leaving the cluster, because it may have buffered events.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { SilentMember } from '../../store/ownership-store.js';
-import type { SharedLogStore } from '../../store/shared-log-store.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { SilentMember } from '../../store/ownership-store.ts';
+import type { SharedLogStore } from '../../store/shared-log-store.ts';
 
 export class SilentMemberGaps {
   readonly #store: Pick<SharedLogStore, 'append'>;

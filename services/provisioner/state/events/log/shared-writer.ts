@@ -1,16 +1,16 @@
 // Buffers published events and appends them to a shared log in batches, retrying for as long as an outage lasts.
 
 import { randomUUID } from 'node:crypto';
-import type { Timer } from '../../../../../shared/async/clock.js';
-import type { ProvisioningEvent } from '../../../model/event.js';
-import { StoreError } from '../../store/log-store.js';
-import type { SharedLogStore, UnnumberedRecord } from '../../store/shared-log-store.js';
-import { BatchBuffer } from './batch-buffer.js';
-import { defaultLingerMs, defaultMaxPendingBytes, type EventLogOptions } from './event-log.js';
-import { FlushWaiters } from './flush-waiters.js';
-import { headerOf } from './header.js';
-import type { OutageTracker } from './outage.js';
-import { WritePacer } from './write-pacer.js';
+import type { Timer } from '../../../../../shared/async/clock.ts';
+import type { ProvisioningEvent } from '../../../model/event.ts';
+import { StoreError } from '../../store/log-store.ts';
+import type { SharedLogStore, UnnumberedRecord } from '../../store/shared-log-store.ts';
+import { BatchBuffer } from './batch-buffer.ts';
+import { defaultLingerMs, defaultMaxPendingBytes, type EventLogOptions } from './event-log.ts';
+import { FlushWaiters } from './flush-waiters.ts';
+import { headerOf } from './header.ts';
+import type { OutageTracker } from './outage.ts';
+import { WritePacer } from './write-pacer.ts';
 
 export interface SharedLogOptions extends Omit<EventLogOptions, 'store'> {
   readonly store: SharedLogStore;

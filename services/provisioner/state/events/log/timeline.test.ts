@@ -1,9 +1,9 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import type { LogItem, Order } from '../../../model/log-reader.js';
-import type { LogStore, NumberSpan } from '../../store/log-store.js';
-import { firstOf, lastOf } from '../../store/record.js';
-import { readTimeline } from './timeline.js';
+import type { LogItem, Order } from '../../../model/log-reader.ts';
+import type { LogStore, NumberSpan } from '../../store/log-store.ts';
+import { firstOf, lastOf } from '../../store/record.ts';
+import { readTimeline } from './timeline.ts';
 
 /** An event of node `a` or `b`, or a gap of the given length. */
 type Part = 'a' | 'b' | number;

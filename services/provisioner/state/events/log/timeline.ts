@@ -1,8 +1,8 @@
 // Reads one node's events in either direction. Gaps are included, because the missing events may concern that node.
 
-import type { LogItem, ReadRange } from '../../../model/log-reader.js';
-import type { LogStore } from '../../store/log-store.js';
-import { firstOf, lastOf } from '../../store/record.js';
+import type { LogItem, ReadRange } from '../../../model/log-reader.ts';
+import type { LogStore } from '../../store/log-store.ts';
+import { firstOf, lastOf } from '../../store/record.ts';
 
 type TimelineStore = Pick<LogStore, 'numbers' | 'record'>;
 

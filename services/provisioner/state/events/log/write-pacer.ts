@@ -1,6 +1,6 @@
 // Enforces a minimum interval between event log writes, so that events are batched. Each write has a fixed cost.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
 
 export class WritePacer {
   readonly #clock: Clock;

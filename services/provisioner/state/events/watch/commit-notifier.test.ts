@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.js';
-import { CommitNotifier, lingerMs } from './commit-notifier.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.ts';
+import { CommitNotifier, lingerMs } from './commit-notifier.ts';
 
 function setUp() {
   const log = new FakeEventLog();

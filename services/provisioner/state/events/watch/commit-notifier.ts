@@ -1,8 +1,8 @@
 // Batches committed events for subscribers, because a large message costs little more to send than a small one.
 
-import type { Clock, Timer } from '../../../../../shared/async/clock.js';
-import type { EventLogReader } from '../../../model/log-reader.js';
-import { maxBatchEvents } from './log-slice.js';
+import type { Clock, Timer } from '../../../../../shared/async/clock.ts';
+import type { EventLogReader } from '../../../model/log-reader.ts';
+import { maxBatchEvents } from './log-slice.ts';
 
 /** Minimum time between a flush and the next flush of a partial batch. */
 export const lingerMs = 100;

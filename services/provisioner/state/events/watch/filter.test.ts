@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { everyEvent, matches, matchesAll } from './filter.js';
+import { everyEvent, matches, matchesAll } from './filter.ts';
 
 const header = { type: 'RUN_FINISHED', identity: 'web1.example', runId: 'r1', outcome: 'FAILED' } as const;
 

@@ -1,6 +1,6 @@
 // Filters events for subscribers. An event must match every field that is set.
 
-import type { EventHeader } from '../../../model/log-reader.js';
+import type { EventHeader } from '../../../model/log-reader.ts';
 
 export interface EventFilter {
   /** Empty matches any type. */

@@ -1,12 +1,12 @@
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
-import { sequenceOf } from '../../../../../test/support/event-reader.js';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.js';
-import type { Order } from '../../../model/log-reader.js';
-import { type EventFilter, everyEvent } from './filter.js';
-import { type Cursor, firstCursor, list, maxScanned, type Page } from './listing.js';
+import { TimeSlicer } from '../../../../../shared/async/time-slicer.ts';
+import { sequenceOf } from '../../../../../test/support/event-reader.ts';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.ts';
+import type { Order } from '../../../model/log-reader.ts';
+import { type EventFilter, everyEvent } from './filter.ts';
+import { type Cursor, firstCursor, list, maxScanned, type Page } from './listing.ts';
 
 const { signal } = new AbortController();
 

@@ -1,10 +1,10 @@
 // Pages through the event log in either direction. Each page scans a bounded number of events, so with a selective
 // filter a page can be short or empty without being the last.
 
-import type { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
-import type { EventLogReader, LogGap, LogItem, Order } from '../../../model/log-reader.js';
-import { type EventFilter, matches } from './filter.js';
-import { lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.js';
+import type { TimeSlicer } from '../../../../../shared/async/time-slicer.ts';
+import type { EventLogReader, LogGap, LogItem, Order } from '../../../model/log-reader.ts';
+import { type EventFilter, matches } from './filter.ts';
+import { lastOf, maxBatchBytes, maxBatchEvents, readItems } from './log-slice.ts';
 
 /** The start of a page. */
 export interface Cursor {

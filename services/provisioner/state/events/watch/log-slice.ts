@@ -1,7 +1,7 @@
 // Reads a contiguous slice of the event log and splits it into the batches and gaps that subscribers receive.
 
-import type { EventLogReader, LogGap, LogItem } from '../../../model/log-reader.js';
-import { type EventFilter, matches, matchesAll } from './filter.js';
+import type { EventLogReader, LogGap, LogItem } from '../../../model/log-reader.ts';
+import { type EventFilter, matches, matchesAll } from './filter.ts';
 
 /** The events of one message, in sequence order. */
 export interface Batch {

@@ -1,8 +1,8 @@
 // Caches recently read log slices, so that watches at the same position share the read and the encoded messages.
 
 import { LRUCache } from 'lru-cache';
-import type { EventLogReader } from '../../../model/log-reader.js';
-import { type LogSlice, readSlice } from './log-slice.js';
+import type { EventLogReader } from '../../../model/log-reader.ts';
+import { type LogSlice, readSlice } from './log-slice.ts';
 
 const limits = { slices: 32, bytes: 1 << 20 } as const;
 

@@ -1,6 +1,6 @@
 // Resolves a watch's requested start to a position in the event log.
 
-import type { EventLogReader } from '../../../model/log-reader.js';
+import type { EventLogReader } from '../../../model/log-reader.ts';
 
 /** The position directly after event `sequence` in a log. */
 export interface Position {

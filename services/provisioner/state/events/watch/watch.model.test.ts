@@ -3,12 +3,12 @@
 
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { EventReader, sequenceOf, WatchHarness } from '../../../../../test/support/event-reader.js';
-import { settle } from '../../../../../test/support/fakes/fake-clock.js';
-import { FakeEventLog } from '../../../../../test/support/fakes/fake-event-log.js';
-import { everyEvent } from './filter.js';
-import { maxBatchEvents } from './log-slice.js';
-import type { WatchItem } from './watch.js';
+import { EventReader, sequenceOf, WatchHarness } from '../../../../../test/support/event-reader.ts';
+import { settle } from '../../../../../test/support/fakes/fake-clock.ts';
+import { FakeEventLog } from '../../../../../test/support/fakes/fake-event-log.ts';
+import { everyEvent } from './filter.ts';
+import { maxBatchEvents } from './log-slice.ts';
+import type { WatchItem } from './watch.ts';
 
 type Move =
   | { readonly kind: 'APPEND'; readonly identities: readonly string[] }

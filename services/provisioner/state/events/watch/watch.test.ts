@@ -1,11 +1,11 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { EventReader, WatchHarness } from '../../../../../test/support/event-reader.js';
-import { settle } from '../../../../../test/support/fakes/fake-clock.js';
-import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.js';
-import { lingerMs } from './commit-notifier.js';
-import { everyEvent } from './filter.js';
-import { maxBatchBytes } from './log-slice.js';
-import { NotReachedError, resolveStart, type Start } from './start.js';
+import { EventReader, WatchHarness } from '../../../../../test/support/event-reader.ts';
+import { settle } from '../../../../../test/support/fakes/fake-clock.ts';
+import { FakeEventLog, plain } from '../../../../../test/support/fakes/fake-event-log.ts';
+import { lingerMs } from './commit-notifier.ts';
+import { everyEvent } from './filter.ts';
+import { maxBatchBytes } from './log-slice.ts';
+import { NotReachedError, resolveStart, type Start } from './start.ts';
 
 const earliest: Start = { kind: 'EARLIEST' };
 const now: Start = { kind: 'NOW' };

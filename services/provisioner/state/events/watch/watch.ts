@@ -1,15 +1,15 @@
 // Streams events, gaps and bookmarks to one subscriber. A watch is a cursor over the log, so a slow subscriber
 // buffers at most one slice and does not delay the others.
 
-import type { Timer } from '../../../../../shared/async/clock.js';
-import type { TimeSlicer } from '../../../../../shared/async/time-slicer.js';
-import type { EventLogReader, LogGap } from '../../../model/log-reader.js';
-import type { Runtime } from '../../../model/runtime.js';
-import type { CommitNotifier } from './commit-notifier.js';
-import type { EventFilter } from './filter.js';
-import { type Batch, filterSlice } from './log-slice.js';
-import type { SliceCache } from './slice-cache.js';
-import { type LogReplaced, logReplaced, type Position, type ResolvedStart } from './start.js';
+import type { Timer } from '../../../../../shared/async/clock.ts';
+import type { TimeSlicer } from '../../../../../shared/async/time-slicer.ts';
+import type { EventLogReader, LogGap } from '../../../model/log-reader.ts';
+import type { Runtime } from '../../../model/runtime.ts';
+import type { CommitNotifier } from './commit-notifier.ts';
+import type { EventFilter } from './filter.ts';
+import { type Batch, filterSlice } from './log-slice.ts';
+import type { SliceCache } from './slice-cache.ts';
+import { type LogReplaced, logReplaced, type Position, type ResolvedStart } from './start.ts';
 
 export type WatchItem =
   | Batch

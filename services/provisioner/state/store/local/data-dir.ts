@@ -4,11 +4,11 @@
 import { closeSync, existsSync, openSync } from 'node:fs';
 import { access, mkdir } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { messageOf } from '../../../../../shared/errors.js';
-import { processUser } from '../../../../../shared/files/process-user.js';
-import { assertWritableFolder } from '../../../../../shared/files/writable.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import { LmdbLoadError, loadLmdb } from './lmdb-library.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { processUser } from '../../../../../shared/files/process-user.ts';
+import { assertWritableFolder } from '../../../../../shared/files/writable.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import { LmdbLoadError, loadLmdb } from './lmdb-library.ts';
 
 /** @throws StartError if the folder cannot be created or is not writable */
 export async function prepareDataDir(folder: string): Promise<void> {

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DigestTable } from './digest-table.js';
+import { DigestTable } from './digest-table.ts';
 
 it('keeps the values of every key while it grows', () => {
   const table = new DigestTable(2);

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, rmSync, statSync, truncateSync, writeFileSync
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { describeWriteError, makeLockFile, tryToWrite } from './disk.js';
+import { describeWriteError, makeLockFile, tryToWrite } from './disk.ts';
 
 let folder: string;
 

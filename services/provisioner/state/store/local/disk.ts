@@ -2,8 +2,8 @@
 
 import { appendFile, mkdir, open, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf } from '../../../../../shared/errors.js';
-import { errnoOf } from './errno.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { errnoOf } from './errno.ts';
 
 const probeFileName = 'trial';
 const lockName = 'lock.mdb';

@@ -2,12 +2,12 @@ import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { silentLogger } from '../../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { mayMount, SmallDisk } from '../../../../../test/support/small-disk.js';
-import type { LogStore } from '../log-store.js';
-import { eventRecord } from '../record.js';
-import { openStore } from './open.js';
+import { silentLogger } from '../../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { mayMount, SmallDisk } from '../../../../../test/support/small-disk.ts';
+import type { LogStore } from '../log-store.ts';
+import { eventRecord } from '../record.ts';
+import { openStore } from './open.ts';
 
 function smallDisk(): SmallDisk {
   const folder = mkdtempSync(join(tmpdir(), 'slipway-full-'));

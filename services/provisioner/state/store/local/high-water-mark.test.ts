@@ -1,18 +1,18 @@
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
 import {
   dataFolder,
   numbers,
   untilCommitted,
-} from '../../../../../test/support/harnesses/event-log-harness.js';
-import { event } from '../../../../../test/support/provisioning-events.js';
-import { EventLog } from '../../events/log/event-log.js';
-import { resolveStart } from '../../events/watch/start.js';
-import { HighWaterMarkWriter } from './high-water-mark.js';
-import { checkLog } from './inspection/check-log.js';
-import { openStore } from './open.js';
+} from '../../../../../test/support/harnesses/event-log-harness.ts';
+import { event } from '../../../../../test/support/provisioning-events.ts';
+import { EventLog } from '../../events/log/event-log.ts';
+import { resolveStart } from '../../events/watch/start.ts';
+import { HighWaterMarkWriter } from './high-water-mark.ts';
+import { checkLog } from './inspection/check-log.ts';
+import { openStore } from './open.ts';
 
 const retention = { maxCount: 1_000_000, maxAgeMs: 86_400_000 };
 

@@ -4,9 +4,9 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock, Timer } from '../../../../../shared/async/clock.js';
-import { replaceFile } from '../../../../../shared/files/replace-file.js';
-import type { EventLogReader } from '../../../model/log-reader.js';
+import type { Clock, Timer } from '../../../../../shared/async/clock.ts';
+import { replaceFile } from '../../../../../shared/files/replace-file.ts';
+import type { EventLogReader } from '../../../model/log-reader.ts';
 
 /** A lower bound on how far a log has been written. */
 export interface HighWaterMark {

@@ -4,9 +4,9 @@ import { createReadStream } from 'node:fs';
 import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { crc32 } from 'node:zlib';
-import { errorCode } from '../../../../../shared/errors.js';
-import { LineSplitter } from '../../../../../shared/files/chunks.js';
-import { syncFolder, withStagedFile } from '../../../../../shared/files/replace-file.js';
+import { errorCode } from '../../../../../shared/errors.ts';
+import { LineSplitter } from '../../../../../shared/files/chunks.ts';
+import { syncFolder, withStagedFile } from '../../../../../shared/files/replace-file.ts';
 
 const checksumLength = 8;
 /** Lines are serialised in chunks, so that a large write does not block the event loop. */

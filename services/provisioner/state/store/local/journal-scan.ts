@@ -1,11 +1,11 @@
 // Reads the current entries of a journal without holding them in memory: one pass finds their lines, and another reads them.
 
 import { type FileHandle, open } from 'node:fs/promises';
-import { errorCode } from '../../../../../shared/errors.js';
-import { LineSplitter, readRange } from '../../../../../shared/files/chunks.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { ReportBytes } from '../transfer.js';
-import { parseLine } from './journal-file.js';
+import { errorCode } from '../../../../../shared/errors.ts';
+import { LineSplitter, readRange } from '../../../../../shared/files/chunks.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { ReportBytes } from '../transfer.ts';
+import { parseLine } from './journal-file.ts';
 
 /** Every pass sees the same lines, even if a running provisioner appends to the file or replaces it. */
 export class JournalScan<Entry> {

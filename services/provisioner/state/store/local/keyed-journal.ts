@@ -3,14 +3,14 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { messageOf } from '../../../../../shared/errors.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { KeyedContents, KeyedRow } from '../keyed-rows.js';
-import { StoreError } from '../log-store.js';
-import { describeWriteError } from './disk.js';
-import { extendJournal, JournalFile } from './journal-file.js';
-import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { KeyedContents, KeyedRow } from '../keyed-rows.ts';
+import { StoreError } from '../log-store.ts';
+import { describeWriteError } from './disk.ts';
+import { extendJournal, JournalFile } from './journal-file.ts';
+import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.ts';
 
 /**
  * The JSON of one line, to which journal-file.ts adds a checksum. The first line is `{format}`. Each later line is one

@@ -1,13 +1,13 @@
 // Streams the current entries and counters of keyed.journal.
 
 import { join } from 'node:path';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { KeyedRow } from '../keyed-rows.js';
-import { callersSpace } from '../keyed-store.js';
-import type { ReportBytes, StoreBatch } from '../transfer.js';
-import { DigestTable } from './digest-table.js';
-import { JournalScan } from './journal-scan.js';
-import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { KeyedRow } from '../keyed-rows.ts';
+import { callersSpace } from '../keyed-store.ts';
+import type { ReportBytes, StoreBatch } from '../transfer.ts';
+import { DigestTable } from './digest-table.ts';
+import { JournalScan } from './journal-scan.ts';
+import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.ts';
 
 interface IndexOptions {
   readonly log: Pick<Logger, 'warn'>;

@@ -1,10 +1,10 @@
 // Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
 
 import type { Database, RootDatabase } from 'lmdb';
-import { tryParseJson } from '../../../../../shared/json.js';
-import { loadLmdb } from './lmdb-library.js';
-import type { LogOrigin } from './origin.js';
-import type { Extent } from './preallocator.js';
+import { tryParseJson } from '../../../../../shared/json.ts';
+import { loadLmdb } from './lmdb-library.ts';
+import type { LogOrigin } from './origin.ts';
+import type { Extent } from './preallocator.ts';
 
 /** The identity is empty for gaps. */
 export type TimelineKey = [identity: string, number: number];

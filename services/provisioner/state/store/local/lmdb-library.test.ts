@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { requiredGlibc } from './lmdb-library.js';
+import { requiredGlibc } from './lmdb-library.ts';
 
 test("the stated glibc is the newest that lmdb's installed addons need", () => {
   const folder = `node_modules/@lmdb/lmdb-linux-${process.arch}`;

@@ -2,8 +2,8 @@
 
 import { createRequire } from 'node:module';
 import type * as lmdb from 'lmdb';
-import { errorCode, messageOf } from '../../../../../shared/errors.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
+import { errorCode, messageOf } from '../../../../../shared/errors.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
 
 /** The oldest glibc with which lmdb's prebuilt addons load. */
 export const requiredGlibc = '2.34';

@@ -1,12 +1,12 @@
 import { copyFileSync, renameSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { dataFolder } from '../../../../../test/support/harnesses/event-log-harness.js';
-import { usedBytes } from '../../../../../test/support/log-file.js';
-import { eventRecord } from '../record.js';
-import { LmdbFile } from './lmdb-file.js';
-import { LmdbStore } from './lmdb-store.js';
-import { Preallocator } from './preallocator.js';
+import { dataFolder } from '../../../../../test/support/harnesses/event-log-harness.ts';
+import { usedBytes } from '../../../../../test/support/log-file.ts';
+import { eventRecord } from '../record.ts';
+import { LmdbFile } from './lmdb-file.ts';
+import { LmdbStore } from './lmdb-store.ts';
+import { Preallocator } from './preallocator.ts';
 
 async function setUp() {
   const folder = dataFolder();

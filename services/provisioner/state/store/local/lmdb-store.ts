@@ -1,7 +1,7 @@
 // The LMDB implementation of LogStore.
 
-import type { LogItem } from '../../../model/log-reader.js';
-import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.js';
+import type { LogItem } from '../../../model/log-reader.ts';
+import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.ts';
 import {
   firstOf,
   gapValue,
@@ -10,10 +10,10 @@ import {
   RecordError,
   readRecord,
   type StoredRecord,
-} from '../record.js';
-import { describeWriteError } from './disk.js';
-import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.js';
-import { Preallocator } from './preallocator.js';
+} from '../record.ts';
+import { describeWriteError } from './disk.ts';
+import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.ts';
+import { Preallocator } from './preallocator.ts';
 
 const present = Buffer.from([1]);
 

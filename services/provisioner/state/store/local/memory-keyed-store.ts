@@ -1,7 +1,7 @@
 // A keyed store in memory, with one writer that commits in batches. The keyed journal adds persistence to it.
 
-import { BTree } from '../../../../../shared/btree.js';
-import { partitionOf } from '../../../model/partition.js';
+import { BTree } from '../../../../../shared/btree.ts';
+import { partitionOf } from '../../../model/partition.ts';
 import {
   type CounterRow,
   isStorableName,
@@ -9,9 +9,9 @@ import {
   type KeyedRow,
   newRow,
   toEntry,
-} from '../keyed-rows.js';
-import type { KeyedEntry, KeyedStore, PutOptions, PutResult } from '../keyed-store.js';
-import { StoreError } from '../log-store.js';
+} from '../keyed-rows.ts';
+import type { KeyedEntry, KeyedStore, PutOptions, PutResult } from '../keyed-store.ts';
+import { StoreError } from '../log-store.ts';
 
 /** One transaction. */
 export interface KeyedChange {

@@ -1,19 +1,19 @@
 // A node record store in memory. The record journal adds persistence to it.
 
-import { BTree } from '../../../../../shared/btree.js';
-import type { Identity } from '../../../../../shared/model/identity.js';
-import type { RecordOrder, SortCursor } from '../../../model/node-order.js';
-import type { NodeFilter, NodeRecord } from '../../../model/node-record.js';
-import { partitionCount, partitionOf } from '../../../model/partition.js';
+import { BTree } from '../../../../../shared/btree.ts';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import type { RecordOrder, SortCursor } from '../../../model/node-order.ts';
+import type { NodeFilter, NodeRecord } from '../../../model/node-record.ts';
+import { partitionCount, partitionOf } from '../../../model/partition.ts';
 import type {
   LoadedRecords,
   LogPosition,
   NodeRecordStore,
   RecordBatch,
   RecordCount,
-} from '../node-record-store.js';
-import { matcherOf } from './record-filter.js';
-import { type PagedRecords, RecordPager } from './record-order.js';
+} from '../node-record-store.ts';
+import { matcherOf } from './record-filter.ts';
+import { type PagedRecords, RecordPager } from './record-order.ts';
 
 /** Every method takes effect before it returns its promise. */
 export class MemoryRecordStore implements NodeRecordStore {

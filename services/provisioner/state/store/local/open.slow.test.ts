@@ -11,12 +11,12 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { usedBytes } from '../../../../../test/support/log-file.js';
-import type { LogStore } from '../log-store.js';
-import { eventRecord } from '../record.js';
-import { loadLmdb } from './lmdb-library.js';
-import { type OpenOptions, openStore } from './open.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { usedBytes } from '../../../../../test/support/log-file.ts';
+import type { LogStore } from '../log-store.ts';
+import { eventRecord } from '../record.ts';
+import { loadLmdb } from './lmdb-library.ts';
+import { type OpenOptions, openStore } from './open.ts';
 
 let dataDir: string;
 let warnings: { readonly why: string; readonly aside: string }[];

@@ -1,6 +1,6 @@
 // Validates an event log's origin (format, ID and site), and distinguishes a damaged log from an access error.
 
-import { RecordError } from '../record.js';
+import { RecordError } from '../record.ts';
 
 export interface LogOrigin {
   readonly format: number;

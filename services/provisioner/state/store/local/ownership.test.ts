@@ -1,6 +1,6 @@
-import { FakeClock } from '../../../../../test/support/fakes/fake-clock.js';
-import { describeOwnershipStore } from '../../../../../test/support/ownership-store-suite.js';
-import { LocalOwnershipStore } from './ownership.js';
+import { FakeClock } from '../../../../../test/support/fakes/fake-clock.ts';
+import { describeOwnershipStore } from '../../../../../test/support/ownership-store-suite.ts';
+import { LocalOwnershipStore } from './ownership.ts';
 
 describeOwnershipStore('the embedded ownership store', async () => {
   const clock = new FakeClock();

@@ -1,8 +1,8 @@
 // The embedded ownership store. It is in memory, because leases do not outlive their process.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
-import type { ClusterView, Member, MemberInfo } from '../../../model/member.js';
-import { type Heartbeat, interruptionFraction, type OwnershipStore } from '../ownership-store.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import type { ClusterView, Member, MemberInfo } from '../../../model/member.ts';
+import { type Heartbeat, interruptionFraction, type OwnershipStore } from '../ownership-store.ts';
 
 /** Times are monotonic milliseconds. */
 interface Entry {

@@ -3,10 +3,10 @@
 
 import { readFile, rm } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
-import { errorCode, messageOf } from '../../../../../shared/errors.js';
-import { replaceFile, syncFolder } from '../../../../../shared/files/replace-file.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { PauseRecord, PauseStore } from '../pause-store.js';
+import { errorCode, messageOf } from '../../../../../shared/errors.ts';
+import { replaceFile, syncFolder } from '../../../../../shared/files/replace-file.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { PauseRecord, PauseStore } from '../pause-store.ts';
 
 /** Contains a {@link PauseRecord} as JSON. */
 const fileName = 'paused.json';

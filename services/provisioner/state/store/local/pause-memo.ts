@@ -4,8 +4,8 @@ import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
-import { replaceFile } from '../../../../../shared/files/replace-file.js';
-import type { PauseRecord } from '../pause-store.js';
+import { replaceFile } from '../../../../../shared/files/replace-file.ts';
+import type { PauseRecord } from '../pause-store.ts';
 
 export interface SeenPause {
   readonly record: PauseRecord;

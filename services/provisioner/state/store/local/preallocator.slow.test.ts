@@ -3,12 +3,12 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it, onTestFinished } from 'vitest';
-import { dataFolder } from '../../../../../test/support/harnesses/event-log-harness.js';
-import type { Change } from '../log-store.js';
-import { eventRecord } from '../record.js';
-import { LmdbFile } from './lmdb-file.js';
-import { LmdbStore } from './lmdb-store.js';
-import { Preallocator, pagesFor } from './preallocator.js';
+import { dataFolder } from '../../../../../test/support/harnesses/event-log-harness.ts';
+import type { Change } from '../log-store.ts';
+import { eventRecord } from '../record.ts';
+import { LmdbFile } from './lmdb-file.ts';
+import { LmdbStore } from './lmdb-store.ts';
+import { Preallocator, pagesFor } from './preallocator.ts';
 
 it('reserves at least as many pages as LMDB uses for a change', async () => {
   const change = fc.record({

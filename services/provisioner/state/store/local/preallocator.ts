@@ -3,8 +3,8 @@
 
 import { type FileHandle, open } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Change } from '../log-store.js';
-import { type LogRecord, valueLength } from '../record.js';
+import type { Change } from '../log-store.ts';
+import { type LogRecord, valueLength } from '../record.ts';
 
 /** The used part of LMDB's data file. */
 export interface Extent {

@@ -1,7 +1,7 @@
 // Evaluates a node filter in memory.
 
-import { matchesGlob } from '../../../../../shared/model/name-pattern.js';
-import type { NodeFilter, NodeRecord } from '../../../model/node-record.js';
+import { matchesGlob } from '../../../../../shared/model/name-pattern.ts';
+import type { NodeFilter, NodeRecord } from '../../../model/node-record.ts';
 
 /** Returns a predicate for the filter. */
 export function matcherOf(filter: NodeFilter): (record: NodeRecord) => boolean {

@@ -2,13 +2,13 @@ import { appendFileSync, mkdirSync, readFileSync, rmdirSync, statSync, writeFile
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { expect, it, vi } from 'vitest';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import { silentLogger } from '../../../../../shared/telemetry/logger.js';
-import { describeNodeRecordStore } from '../../../../../test/support/node-record-store-suite.js';
-import { checkedInRecord, nodeRecord } from '../../../../../test/support/node-records.js';
-import { temporaryDirectory } from '../../../../../test/support/temporary-directory.js';
-import { allPartitions } from '../../../model/partition.js';
-import { openRecordJournal } from './record-journal.js';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import { silentLogger } from '../../../../../shared/telemetry/logger.ts';
+import { describeNodeRecordStore } from '../../../../../test/support/node-record-store-suite.ts';
+import { checkedInRecord, nodeRecord } from '../../../../../test/support/node-records.ts';
+import { temporaryDirectory } from '../../../../../test/support/temporary-directory.ts';
+import { allPartitions } from '../../../model/partition.ts';
+import { openRecordJournal } from './record-journal.ts';
 
 describeNodeRecordStore('the record journal', async () => {
   const folder = temporaryDirectory();

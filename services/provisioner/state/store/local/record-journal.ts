@@ -3,13 +3,13 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Identity } from '../../../../../shared/model/identity.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import { addCauses } from '../../../model/compat/older-causes.js';
-import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.js';
-import { type Activity, activityOf } from '../record-activity.js';
-import { JournalFile } from './journal-file.js';
-import { MemoryRecordStore } from './memory-record-store.js';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import { addCauses } from '../../../model/compat/older-causes.ts';
+import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.ts';
+import { type Activity, activityOf } from '../record-activity.ts';
+import { JournalFile } from './journal-file.ts';
+import { MemoryRecordStore } from './memory-record-store.ts';
 import {
   checkFormat,
   type Entry,
@@ -19,7 +19,7 @@ import {
   readError,
   warnOfDamage,
   withLastActivity,
-} from './record-lines.js';
+} from './record-lines.ts';
 
 /** The file is rewritten when it has this many lines more than twice the number of records. */
 const spareLines = 2_000;

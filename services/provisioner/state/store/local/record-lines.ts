@@ -1,12 +1,12 @@
 // Defines the lines of nodes.journal, and how its readers treat damage.
 
-import { messageOf } from '../../../../../shared/errors.js';
-import type { Identity } from '../../../../../shared/model/identity.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { NodeRecord } from '../../../model/node-record.js';
-import type { LoadedRecords, LogPosition } from '../node-record-store.js';
-import { type Activity, withActivity } from '../record-activity.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { NodeRecord } from '../../../model/node-record.ts';
+import type { LoadedRecords, LogPosition } from '../node-record-store.ts';
+import { type Activity, withActivity } from '../record-activity.ts';
 
 /** The JSON of one line. The first line is `{format}`, and journal-file.ts adds each line's checksum. */
 export type Entry =

@@ -1,8 +1,8 @@
 import { expect, test, vi } from 'vitest';
-import { nodeRecord } from '../../../../../test/support/node-records.js';
-import { cursorOf, type RecordOrder } from '../../../model/node-order.js';
-import type { NodeRecord } from '../../../model/node-record.js';
-import { firstInOrder, RecordPager } from './record-order.js';
+import { nodeRecord } from '../../../../../test/support/node-records.ts';
+import { cursorOf, type RecordOrder } from '../../../model/node-order.ts';
+import type { NodeRecord } from '../../../model/node-record.ts';
+import { firstInOrder, RecordPager } from './record-order.ts';
 
 function listing(order: RecordOrder, matches = (_: NodeRecord) => true) {
   const stored = new Map<string, NodeRecord>();

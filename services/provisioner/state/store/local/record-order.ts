@@ -1,8 +1,8 @@
 // Selects pages of sorted node records in memory.
 
 import { LRUCache } from 'lru-cache';
-import { cursorOf, type RecordOrder, type SortCursor } from '../../../model/node-order.js';
-import type { NodeRecord, RecordOf } from '../../../model/node-record.js';
+import { cursorOf, type RecordOrder, type SortCursor } from '../../../model/node-order.ts';
+import type { NodeRecord, RecordOf } from '../../../model/node-record.ts';
 
 export interface Page {
   readonly order: RecordOrder;

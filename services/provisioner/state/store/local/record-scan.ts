@@ -2,14 +2,14 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { NodeRecord } from '../../../model/node-record.js';
-import type { LoadedRecords, LogPosition } from '../node-record-store.js';
-import type { Activity } from '../record-activity.js';
-import type { ReportBytes, StoreBatch } from '../transfer.js';
-import { DigestTable } from './digest-table.js';
-import { extendJournal } from './journal-file.js';
-import { JournalScan } from './journal-scan.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { NodeRecord } from '../../../model/node-record.ts';
+import type { LoadedRecords, LogPosition } from '../node-record-store.ts';
+import type { Activity } from '../record-activity.ts';
+import type { ReportBytes, StoreBatch } from '../transfer.ts';
+import { DigestTable } from './digest-table.ts';
+import { extendJournal } from './journal-file.ts';
+import { JournalScan } from './journal-scan.ts';
 import {
   checkFormat,
   type Entry,
@@ -18,7 +18,7 @@ import {
   readError,
   warnOfDamage,
   withLastActivity,
-} from './record-lines.js';
+} from './record-lines.ts';
 
 const noActivity = [Number.NaN, Number.NaN, Number.NaN, Number.NaN] as const satisfies Activity;
 

@@ -1,11 +1,11 @@
 // Streams the keyed store and the node records of a data_dir from their journals.
 
 import { basename } from 'node:path';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { LogPosition } from '../node-record-store.js';
-import type { Progress, StoreReader } from '../transfer.js';
-import { KeyedScan } from './keyed-scan.js';
-import { RecordScan } from './record-scan.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { LogPosition } from '../node-record-store.ts';
+import type { Progress, StoreReader } from '../transfer.ts';
+import { KeyedScan } from './keyed-scan.ts';
+import { RecordScan } from './record-scan.ts';
 
 export interface ScanOptions {
   readonly dataDir: string;

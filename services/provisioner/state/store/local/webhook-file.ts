@@ -3,12 +3,12 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { errorCode, messageOf } from '../../../../../shared/errors.js';
-import { replaceFile } from '../../../../../shared/files/replace-file.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { WebhookCursor } from '../../../model/webhook.js';
-import { StoreError } from '../log-store.js';
-import type { ClaimedCursor, WebhookStore } from '../webhook-store.js';
+import { errorCode, messageOf } from '../../../../../shared/errors.ts';
+import { replaceFile } from '../../../../../shared/files/replace-file.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { WebhookCursor } from '../../../model/webhook.ts';
+import { StoreError } from '../log-store.ts';
+import type { ClaimedCursor, WebhookStore } from '../webhook-store.ts';
 
 const count = z.int().min(0);
 const cursorSchema = z.object({

@@ -1,6 +1,6 @@
 // Alters tables that running members write to, with a short lock timeout.
 
-import type { Queryable } from './database.js';
+import type { Queryable } from './database.ts';
 
 /** Writers wait behind the creation of a trigger. This is just long enough for PostgreSQL to cancel an autovacuum. */
 const lockTimeoutMs = 1_500;

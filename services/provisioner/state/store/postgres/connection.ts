@@ -3,11 +3,11 @@
 import { EventEmitter } from 'node:events';
 import { userInfo } from 'node:os';
 import type { Client, ClientConfig, QueryConfig, QueryResult } from 'pg';
-import { expandHome } from '../../../../../shared/files/home.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { passwordFromFile } from './password-file.js';
-import { type TlsAttempt, tlsAttempts } from './tls-mode.js';
-import { describeServer, parametersOf, type Server, serversOf, type UrlParameters } from './url.js';
+import { expandHome } from '../../../../../shared/files/home.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { passwordFromFile } from './password-file.ts';
+import { type TlsAttempt, tlsAttempts } from './tls-mode.ts';
+import { describeServer, parametersOf, type Server, serversOf, type UrlParameters } from './url.ts';
 
 export interface ConnectionSettings {
   /** Each connection rereads the URL and the files that it names. */

@@ -2,10 +2,10 @@
 
 import { createHash } from 'node:crypto';
 import type { ClientConfig, Pool, PoolClient, QueryConfig, QueryResultRow } from 'pg';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { StoreError } from '../log-store.js';
-import { Connection } from './connection.js';
-import { describeUrl } from './url.js';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { StoreError } from '../log-store.ts';
+import { Connection } from './connection.ts';
+import { describeUrl } from './url.ts';
 
 const networkCodes =
   /^(ECONN\w+|E(HOST|NET)\w+|EADDRNOTAVAIL|ETIMEDOUT|EPIPE|ENOTFOUND|EAI_AGAIN|CERT_NOT_YET_VALID)$/;

@@ -1,9 +1,9 @@
 // Converts between event log records and the rows of the `events` table.
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
-import type { EventHeader } from '../../../model/log-reader.js';
-import type { StoredRecord } from '../record.js';
-import type { UnnumberedRecord } from '../shared-log-store.js';
+import type { EventHeader } from '../../../model/log-reader.ts';
+import type { StoredRecord } from '../record.ts';
+import type { UnnumberedRecord } from '../shared-log-store.ts';
 
 export interface EventRow {
   readonly sequence: number;

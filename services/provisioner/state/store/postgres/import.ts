@@ -1,15 +1,15 @@
 // Copies a store into an empty PostgreSQL schema, in one transaction.
 
-import { raceAbort } from '../../../../../shared/async/clock.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import { lastOf, type StoredRecord } from '../record.js';
-import type { ImportSource, StoreHead } from '../transfer.js';
-import type { Database, Queryable } from './database.js';
-import { toColumns, withoutNumber } from './event-rows.js';
-import { hasKeyedData, insertKeyed } from './postgres-keyed.js';
-import { savePause } from './postgres-pause.js';
-import { writeRecords } from './postgres-records.js';
-import { PostgresWebhookStore } from './postgres-webhooks.js';
+import { raceAbort } from '../../../../../shared/async/clock.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import { lastOf, type StoredRecord } from '../record.ts';
+import type { ImportSource, StoreHead } from '../transfer.ts';
+import type { Database, Queryable } from './database.ts';
+import { toColumns, withoutNumber } from './event-rows.ts';
+import { hasKeyedData, insertKeyed } from './postgres-keyed.ts';
+import { savePause } from './postgres-pause.ts';
+import { writeRecords } from './postgres-records.ts';
+import { PostgresWebhookStore } from './postgres-webhooks.ts';
 
 export interface CopiedCounts {
   /** Gaps do not count. */

@@ -1,6 +1,6 @@
 // The tables of the keyed store. They belong to no migration, so that releases without them can share the schema.
 
-import type { Queryable } from './database.js';
+import type { Queryable } from './database.ts';
 
 const tables: Readonly<Record<string, readonly string[]>> = {
   // `value` is JSON as text, because jsonb rejects NUL and lone surrogates.

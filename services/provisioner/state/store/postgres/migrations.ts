@@ -1,8 +1,8 @@
 // The PostgreSQL schema, as a list of migrations. A site's schema version is the number of migrations applied to it.
 
-import { logSchema } from './log-schema.js';
-import { ownershipSchema } from './ownership-schema.js';
-import { recordsSchema } from './records-schema.js';
+import { logSchema } from './log-schema.ts';
+import { ownershipSchema } from './ownership-schema.ts';
+import { recordsSchema } from './records-schema.ts';
 
 /**
  * Each migration is a list of statements that run in one transaction, with the site's schema as the search path.

@@ -1,13 +1,13 @@
 // Connects to PostgreSQL at start, checks the server, and creates or migrates the site's schema.
 
-import { StartError } from '../../../../../shared/process/start-error.js';
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import { DatabaseUnavailableError } from '../database-health.js';
-import { refuseOlderMembers } from './compat/older-members.js';
-import { Database, DatabaseError, type Queryable } from './database.js';
-import { createKeyedTables } from './keyed-schema.js';
-import { compatibleVersion, migrations } from './migrations.js';
-import { createRecordSideTables } from './record-side-tables.js';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import { DatabaseUnavailableError } from '../database-health.ts';
+import { refuseOlderMembers } from './compat/older-members.ts';
+import { Database, DatabaseError, type Queryable } from './database.ts';
+import { createKeyedTables } from './keyed-schema.ts';
+import { compatibleVersion, migrations } from './migrations.ts';
+import { createRecordSideTables } from './record-side-tables.ts';
 
 const minServerVersion = 150_000;
 /** Long enough to wait for another member's migration. */

@@ -1,16 +1,16 @@
 // Opens a cluster member's connection pools and the stores that use them.
 
-import type { Secret } from '../../../../../shared/trust/secret.js';
-import type { KeyedStore } from '../keyed-store.js';
-import type { NodeRecordStore } from '../node-record-store.js';
-import type { SharedLogStore } from '../shared-log-store.js';
-import { type Database, DatabaseError, defaultTimeoutMs } from './database.js';
-import { openDatabase, type SchemaOptions, toStartError } from './open-database.js';
-import { hasKeyedData, PostgresKeyedStore } from './postgres-keyed.js';
-import { PostgresLogStore } from './postgres-log-store.js';
-import { PostgresPauseStore } from './postgres-pause.js';
-import { PostgresRecordStore } from './postgres-records.js';
-import type { SeenHead, VerifyOptions } from './verify-head.js';
+import type { Secret } from '../../../../../shared/trust/secret.ts';
+import type { KeyedStore } from '../keyed-store.ts';
+import type { NodeRecordStore } from '../node-record-store.ts';
+import type { SharedLogStore } from '../shared-log-store.ts';
+import { type Database, DatabaseError, defaultTimeoutMs } from './database.ts';
+import { openDatabase, type SchemaOptions, toStartError } from './open-database.ts';
+import { hasKeyedData, PostgresKeyedStore } from './postgres-keyed.ts';
+import { PostgresLogStore } from './postgres-log-store.ts';
+import { PostgresPauseStore } from './postgres-pause.ts';
+import { PostgresRecordStore } from './postgres-records.ts';
+import type { SeenHead, VerifyOptions } from './verify-head.ts';
 
 export interface PostgresOptions extends VerifyOptions, SchemaOptions {
   readonly url: Secret;

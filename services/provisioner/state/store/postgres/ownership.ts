@@ -1,13 +1,13 @@
 // The PostgreSQL ownership store. Leases expire by the database's clock.
 
-import type { ClusterView, Member, MemberInfo } from '../../../model/member.js';
+import type { ClusterView, Member, MemberInfo } from '../../../model/member.ts';
 import {
   type Heartbeat,
   interruptionFraction,
   type OwnershipStore,
   type SilentMember,
-} from '../ownership-store.js';
-import type { Database } from './database.js';
+} from '../ownership-store.ts';
+import type { Database } from './database.ts';
 
 interface StoredView {
   readonly members: readonly Member[];

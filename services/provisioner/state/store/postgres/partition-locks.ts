@@ -1,6 +1,6 @@
 // Keeps the writers of a partition's node records apart.
 
-import type { Queryable } from './database.js';
+import type { Queryable } from './database.ts';
 
 /**
  * A process that was frozen or cut off must not lock or change the records of the new owner, which may have the same name.

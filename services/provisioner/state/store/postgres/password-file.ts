@@ -1,9 +1,9 @@
 // Looks up a database password in libpq's password file.
 
 import { statSync } from 'node:fs';
-import { errorCode, messageOf } from '../../../../../shared/errors.js';
-import { maxFileBytes, readTextFile } from '../../../../../shared/files/text-file.js';
-import type { Server } from './url.js';
+import { errorCode, messageOf } from '../../../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../../../shared/files/text-file.ts';
+import type { Server } from './url.ts';
 
 const field = String.raw`((?:\\.|[^\\:])*)`;
 /** `host:port:database:user:password`. */

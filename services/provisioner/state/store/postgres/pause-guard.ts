@@ -1,9 +1,9 @@
 // Keeps a pause in force if a failover or a restore removes it from the database.
 
-import type { PauseMemo, SeenPause } from '../local/pause-memo.js';
-import type { PauseRecord, PauseStore } from '../pause-store.js';
-import type { SharedLogStore } from '../shared-log-store.js';
-import type { PostgresPauseStore } from './postgres-pause.js';
+import type { PauseMemo, SeenPause } from '../local/pause-memo.ts';
+import type { PauseRecord, PauseStore } from '../pause-store.ts';
+import type { SharedLogStore } from '../shared-log-store.ts';
+import type { PostgresPauseStore } from './postgres-pause.ts';
 
 export interface PauseGuardOptions {
   readonly store: PostgresPauseStore;

@@ -1,16 +1,16 @@
 // Stores the keyed store's entries and counters in PostgreSQL.
 
-import { partitionOf } from '../../../model/partition.js';
-import { isStorableName, type KeyedContents, type KeyedRow, newRow, toEntry } from '../keyed-rows.js';
+import { partitionOf } from '../../../model/partition.ts';
+import { isStorableName, type KeyedContents, type KeyedRow, newRow, toEntry } from '../keyed-rows.ts';
 import {
   callersSpace,
   type KeyedEntry,
   type KeyedStore,
   type PutOptions,
   type PutResult,
-} from '../keyed-store.js';
-import { type Database, defaultTimeoutMs, type Queryable } from './database.js';
-import { chunks, perStatement } from './postgres-records.js';
+} from '../keyed-store.ts';
+import { type Database, defaultTimeoutMs, type Queryable } from './database.ts';
+import { chunks, perStatement } from './postgres-records.ts';
 
 const poolLimits = { connections: 3, timeoutMs: defaultTimeoutMs };
 

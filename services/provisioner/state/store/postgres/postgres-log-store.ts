@@ -1,13 +1,13 @@
 // The event log's storage in PostgreSQL. Every statement checks that the log has not been replaced or rolled back.
 
 import { randomUUID } from 'node:crypto';
-import type { ReadRange } from '../../../model/log-reader.js';
-import { StoreError } from '../log-store.js';
-import type { StoredRecord } from '../record.js';
-import type { LogHead, SharedLogStore, UnnumberedRecord } from '../shared-log-store.js';
-import type { Database } from './database.js';
-import { type EventRow, fromRow, toColumns } from './event-rows.js';
-import { type SeenHead, type VerifiedHead, type VerifyOptions, verifyHead } from './verify-head.js';
+import type { ReadRange } from '../../../model/log-reader.ts';
+import { StoreError } from '../log-store.ts';
+import type { StoredRecord } from '../record.ts';
+import type { LogHead, SharedLogStore, UnnumberedRecord } from '../shared-log-store.ts';
+import type { Database } from './database.ts';
+import { type EventRow, fromRow, toColumns } from './event-rows.ts';
+import { type SeenHead, type VerifiedHead, type VerifyOptions, verifyHead } from './verify-head.ts';
 
 export interface PostgresLogOptions extends VerifyOptions {
   readonly reader: Database;

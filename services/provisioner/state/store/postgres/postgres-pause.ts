@@ -1,7 +1,7 @@
 // Stores the operator's pause in PostgreSQL. The cluster is paused while the table has a row.
 
-import type { PauseRecord, PauseStore } from '../pause-store.js';
-import type { Queryable } from './database.js';
+import type { PauseRecord, PauseStore } from '../pause-store.ts';
+import type { Queryable } from './database.ts';
 
 /** An always true condition that makes its statement's commit survive a crash of the server. */
 const durably = `(current_setting('synchronous_commit') <> 'off' or set_config('synchronous_commit', 'on', true) = 'on')`;

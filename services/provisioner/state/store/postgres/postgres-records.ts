@@ -1,9 +1,9 @@
 // Stores node records in PostgreSQL. A member's writes skip the partitions that another member owns.
 
-import type { Identity } from '../../../../../shared/model/identity.js';
-import type { RecordOrder, SortCursor, SortKey } from '../../../model/node-order.js';
-import type { NodeFilter, NodeRecord } from '../../../model/node-record.js';
-import { partitionOf } from '../../../model/partition.js';
+import type { Identity } from '../../../../../shared/model/identity.ts';
+import type { RecordOrder, SortCursor, SortKey } from '../../../model/node-order.ts';
+import type { NodeFilter, NodeRecord } from '../../../model/node-record.ts';
+import { partitionOf } from '../../../model/partition.ts';
 import type {
   LoadedRecords,
   LogPosition,
@@ -11,12 +11,12 @@ import type {
   OwnershipCheck,
   RecordBatch,
   RecordCount,
-} from '../node-record-store.js';
-import { activityOf } from '../record-activity.js';
-import type { Database, Queryable } from './database.js';
-import { lockPartitions, notOwnedByOthers } from './partition-locks.js';
-import { columnsFromText, parseRow, type RecordRow, wholeRecord } from './record-format.js';
-import { isBackfilling } from './record-side-tables.js';
+} from '../node-record-store.ts';
+import { activityOf } from '../record-activity.ts';
+import type { Database, Queryable } from './database.ts';
+import { lockPartitions, notOwnedByOthers } from './partition-locks.ts';
+import { columnsFromText, parseRow, type RecordRow, wholeRecord } from './record-format.ts';
+import { isBackfilling } from './record-side-tables.ts';
 
 /** Keeps each statement far below the timeout, whatever the size of the fleet. */
 export const perStatement = { records: 500, partitions: 16 } as const;

@@ -1,8 +1,8 @@
 // Stores the webhook cursors in PostgreSQL.
 
-import type { WebhookCursor } from '../../../model/webhook.js';
-import type { ClaimedCursor, WebhookStore } from '../webhook-store.js';
-import type { Queryable } from './database.js';
+import type { WebhookCursor } from '../../../model/webhook.ts';
+import type { ClaimedCursor, WebhookStore } from '../webhook-store.ts';
+import type { Queryable } from './database.ts';
 
 export class PostgresWebhookStore implements WebhookStore {
   readonly #database: Queryable;

@@ -1,9 +1,9 @@
 // The narrow tables beside node_records, and the trigger that maintains them for writers of every release. They belong to
 // no migration, so that releases without them can share the schema.
 
-import { alterBusyTables } from './busy-tables.js';
-import { stateColumn } from './compat/substituted-values.js';
-import type { Queryable } from './database.js';
+import { alterBusyTables } from './busy-tables.ts';
+import { stateColumn } from './compat/substituted-values.ts';
+import type { Queryable } from './database.ts';
 
 /** Writers share this advisory lock. A batch of the backfill takes it alone, and so cannot copy a row that is changing. */
 const backfillLock = "hashtext('slipway node_columns'), hashtext(current_schema())";

@@ -1,13 +1,13 @@
 // Does the background work on the tables beside node_records. Every member runs it, and any can continue another's.
 
-import type { Clock } from '../../../../../shared/async/clock.js';
-import { repeat } from '../../../../../shared/async/repeat.js';
-import { messageOf } from '../../../../../shared/errors.js';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import { ThrottledWarning } from '../../../../../shared/telemetry/throttled-warning.js';
-import { type Database, DatabaseError } from './database.js';
-import { migrate } from './open-database.js';
-import { isBackfilling } from './record-side-tables.js';
+import type { Clock } from '../../../../../shared/async/clock.ts';
+import { repeat } from '../../../../../shared/async/repeat.ts';
+import { messageOf } from '../../../../../shared/errors.ts';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import { ThrottledWarning } from '../../../../../shared/telemetry/throttled-warning.ts';
+import { type Database, DatabaseError } from './database.ts';
+import { migrate } from './open-database.ts';
+import { isBackfilling } from './record-side-tables.ts';
 
 const batchSize = 500;
 const pauseMs = { busy: 20, idle: 2_000 } as const;

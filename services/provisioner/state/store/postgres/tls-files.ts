@@ -1,11 +1,11 @@
 // Reads the TLS files of a database connection, from its parameters or from libpq's default locations.
 
 import { existsSync } from 'node:fs';
-import { messageOf } from '../../../../../shared/errors.js';
-import { expandHome } from '../../../../../shared/files/home.js';
-import { maxFileBytes, readTextFile } from '../../../../../shared/files/text-file.js';
-import { systemCaBundles } from '../../../../../shared/tls/system-cas.js';
-import type { UrlParameters } from './url.js';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { expandHome } from '../../../../../shared/files/home.ts';
+import { maxFileBytes, readTextFile } from '../../../../../shared/files/text-file.ts';
+import { systemCaBundles } from '../../../../../shared/tls/system-cas.ts';
+import type { UrlParameters } from './url.ts';
 
 export interface TlsFiles {
   readonly ca?: string;

@@ -1,8 +1,8 @@
 // Decides how a database connection is encrypted and verified. See "TLS" in docs/guides/run-a-cluster.md.
 
 import type { ConnectionOptions } from 'node:tls';
-import { readTlsFiles, withStandardFiles } from './tls-files.js';
-import { parametersOf, type UrlParameters } from './url.js';
+import { readTlsFiles, withStandardFiles } from './tls-files.ts';
+import { parametersOf, type UrlParameters } from './url.ts';
 
 export const tlsModes = [
   'disable',

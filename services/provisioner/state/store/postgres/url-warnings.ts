@@ -1,10 +1,10 @@
 // Lists the parts of a connection URL, and the libpq variables, that Slipway does not honour.
 
-import { nearest } from '../../../../../shared/config/nearest.js';
-import { messageOf } from '../../../../../shared/errors.js';
-import { readTlsFiles } from './tls-files.js';
-import { sslValues, tlsModeOf, tlsModes } from './tls-mode.js';
-import { parametersOf, queryOf, variableOf } from './url.js';
+import { nearest } from '../../../../../shared/config/nearest.ts';
+import { messageOf } from '../../../../../shared/errors.ts';
+import { readTlsFiles } from './tls-files.ts';
+import { sslValues, tlsModeOf, tlsModes } from './tls-mode.ts';
+import { parametersOf, queryOf, variableOf } from './url.ts';
 
 /** Other libpq parameters: the variable, and the values that describe what Slipway does anyway. */
 const unsupported: Readonly<Record<string, readonly [variable: string, harmless?: RegExp]>> = {

@@ -2,9 +2,9 @@
 // sequence numbers could be reused.
 
 import { randomUUID } from 'node:crypto';
-import type { Logger } from '../../../../../shared/telemetry/logger.js';
-import type { LogHead } from '../shared-log-store.js';
-import { type Database, DatabaseError } from './database.js';
+import type { Logger } from '../../../../../shared/telemetry/logger.ts';
+import type { LogHead } from '../shared-log-store.ts';
+import { type Database, DatabaseError } from './database.ts';
 
 export interface VerifiedHead extends LogHead {
   /** Increases with each new log ID. */

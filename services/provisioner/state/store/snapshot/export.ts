@@ -1,20 +1,20 @@
 // Writes a consistent snapshot of either back end, while the store is in use.
 
 import type { QueryResultRow } from 'pg';
-import { allPartitions } from '../../../model/partition.js';
-import type { CounterRow, KeyedContents, KeyedRow } from '../keyed-rows.js';
-import type { Journals } from '../local/scan-journals.js';
-import { type LogStore, readBatches } from '../log-store.js';
-import type { NodeRecordStore } from '../node-record-store.js';
-import type { PauseStore } from '../pause-store.js';
-import type { Database, Queryable } from '../postgres/database.js';
-import { type EventRow, fromRow } from '../postgres/event-rows.js';
-import { inBulkTransaction } from '../postgres/import.js';
-import { PostgresPauseStore } from '../postgres/postgres-pause.js';
-import { parseRow, type RecordRow, wholeRecord } from '../postgres/record-format.js';
-import { hasRecordSideTables } from '../postgres/record-side-tables.js';
-import type { ReportBytes, StoreBatch, StoreHead } from '../transfer.js';
-import { type SnapshotSink, writeSnapshot } from './format.js';
+import { allPartitions } from '../../../model/partition.ts';
+import type { CounterRow, KeyedContents, KeyedRow } from '../keyed-rows.ts';
+import type { Journals } from '../local/scan-journals.ts';
+import { type LogStore, readBatches } from '../log-store.ts';
+import type { NodeRecordStore } from '../node-record-store.ts';
+import type { PauseStore } from '../pause-store.ts';
+import type { Database, Queryable } from '../postgres/database.ts';
+import { type EventRow, fromRow } from '../postgres/event-rows.ts';
+import { inBulkTransaction } from '../postgres/import.ts';
+import { PostgresPauseStore } from '../postgres/postgres-pause.ts';
+import { parseRow, type RecordRow, wholeRecord } from '../postgres/record-format.ts';
+import { hasRecordSideTables } from '../postgres/record-side-tables.ts';
+import type { ReportBytes, StoreBatch, StoreHead } from '../transfer.ts';
+import { type SnapshotSink, writeSnapshot } from './format.ts';
 
 export interface EmbeddedStores {
   /** Undefined to leave the events out. */

@@ -1,11 +1,11 @@
 // The snapshot of a site's store, which is the same for both back ends: one JSON object on each line.
 
 import * as z from 'zod';
-import { tryParseJson } from '../../../../../shared/json.js';
-import type { NodeRecord } from '../../../model/node-record.js';
-import { isStorableName } from '../keyed-rows.js';
-import { firstOf, gapValue, type StoredRecord, toLogRecord } from '../record.js';
-import type { StoreBatch } from '../transfer.js';
+import { tryParseJson } from '../../../../../shared/json.ts';
+import type { NodeRecord } from '../../../model/node-record.ts';
+import { isStorableName } from '../keyed-rows.ts';
+import { firstOf, gapValue, type StoredRecord, toLogRecord } from '../record.ts';
+import type { StoreBatch } from '../transfer.ts';
 
 const name = z.string().refine(isStorableName);
 const natural = z.int().min(0);

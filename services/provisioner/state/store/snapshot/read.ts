@@ -1,13 +1,13 @@
 // Validates and decodes a snapshot, one part at a time.
 
 import { open } from 'node:fs/promises';
-import { LineSplitter, readRange } from '../../../../../shared/files/chunks.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import { siteSpace } from '../keyed-store.js';
-import type { PauseRecord } from '../pause-store.js';
-import { firstOf, lastOf, readRecord, type StoredRecord } from '../record.js';
-import type { ReportBytes, StoreBatch } from '../transfer.js';
-import { lineSchema, type SnapshotLine } from './format.js';
+import { LineSplitter, readRange } from '../../../../../shared/files/chunks.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import { siteSpace } from '../keyed-store.ts';
+import type { PauseRecord } from '../pause-store.ts';
+import { firstOf, lastOf, readRecord, type StoredRecord } from '../record.ts';
+import type { ReportBytes, StoreBatch } from '../transfer.ts';
+import { lineSchema, type SnapshotLine } from './format.ts';
 
 type DecodedLine = Omit<SnapshotLine, 'event'> & { readonly event: StoredRecord | undefined };
 

@@ -3,27 +3,27 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { chown, mkdir, readdir, rename, rm, rmdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
-import { replaceFile, syncFolder } from '../../../../../shared/files/replace-file.js';
-import { StartError } from '../../../../../shared/process/start-error.js';
-import { makeLockFile, tryToWrite } from '../local/disk.js';
-import { createKeyedJournal, extendKeyedJournal } from '../local/keyed-journal.js';
-import { hasKeyedData } from '../local/keyed-scan.js';
-import { LmdbFile } from '../local/lmdb-file.js';
-import { LmdbLoadError } from '../local/lmdb-library.js';
-import { LmdbStore } from '../local/lmdb-store.js';
+import { replaceFile, syncFolder } from '../../../../../shared/files/replace-file.ts';
+import { StartError } from '../../../../../shared/process/start-error.ts';
+import { makeLockFile, tryToWrite } from '../local/disk.ts';
+import { createKeyedJournal, extendKeyedJournal } from '../local/keyed-journal.ts';
+import { hasKeyedData } from '../local/keyed-scan.ts';
+import { LmdbFile } from '../local/lmdb-file.ts';
+import { LmdbLoadError } from '../local/lmdb-library.ts';
+import { LmdbStore } from '../local/lmdb-store.ts';
 import {
   LogInUseError,
   logFolderOf,
   newLogBytes,
   type OpenOptions,
   openExistingStore,
-} from '../local/open.js';
-import { format, type LogOrigin } from '../local/origin.js';
-import { PauseFile } from '../local/pause-file.js';
-import { createRecordJournal } from '../local/record-journal.js';
-import { extendRecordJournal } from '../local/record-scan.js';
-import { firstOf, toLogRecord } from '../record.js';
-import type { ImportSource } from '../transfer.js';
+} from '../local/open.ts';
+import { format, type LogOrigin } from '../local/origin.ts';
+import { PauseFile } from '../local/pause-file.ts';
+import { createRecordJournal } from '../local/record-journal.ts';
+import { extendRecordJournal } from '../local/record-scan.ts';
+import { firstOf, toLogRecord } from '../record.ts';
+import type { ImportSource } from '../transfer.ts';
 
 /** Holds the ID of the last restore that was loaded. */
 export const restoreMarker = 'restore.id';

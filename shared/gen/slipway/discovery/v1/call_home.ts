@@ -17,8 +17,8 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { ReportRequest } from "./registry.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { ReportRequest } from "./registry.ts";
 
 export const protobufPackage = "slipway.discovery.v1";
 

@@ -17,10 +17,10 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { ServiceProblems } from "../../node/v1/installation.js";
-import { ActivationFailure, CheckIn } from "./registry.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { ServiceProblems } from "../../node/v1/installation.ts";
+import { ActivationFailure, CheckIn } from "./registry.ts";
 
 export const protobufPackage = "slipway.discovery.v1";
 

@@ -15,7 +15,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Refusal, RefusalSummary } from "../../provisioner/v1/host.js";
+import { Refusal, RefusalSummary } from "../../provisioner/v1/host.ts";
 
 export const protobufPackage = "slipway.discovery.v1";
 

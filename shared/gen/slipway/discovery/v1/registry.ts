@@ -15,11 +15,11 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { DownloadProgress } from "../../node/v1/agent_release.js";
-import { Installation, ServiceProblems } from "../../node/v1/installation.js";
-import { NodeKeyProof } from "../../node/v1/node.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { DownloadProgress } from "../../node/v1/agent_release.ts";
+import { Installation, ServiceProblems } from "../../node/v1/installation.ts";
+import { NodeKeyProof } from "../../node/v1/node.ts";
 
 export const protobufPackage = "slipway.discovery.v1";
 

@@ -15,9 +15,9 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { CredentialList, FileRules, Installation, ServiceProblems } from "./installation.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { CredentialList, FileRules, Installation, ServiceProblems } from "./installation.ts";
 
 export const protobufPackage = "slipway.node.v1";
 

@@ -17,7 +17,7 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

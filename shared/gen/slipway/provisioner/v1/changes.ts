@@ -15,11 +15,11 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { NodeFilter } from "./fleet.js";
-import { NodePlan, PlanNodesResponse } from "./plan.js";
-import { BrokenNode, ChangeResult, ProposeRevisionResponse } from "./revisions.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { NodeFilter } from "./fleet.ts";
+import { NodePlan, PlanNodesResponse } from "./plan.ts";
+import { BrokenNode, ChangeResult, ProposeRevisionResponse } from "./revisions.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

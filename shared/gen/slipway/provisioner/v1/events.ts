@@ -17,11 +17,11 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { ServiceProblems } from "../../node/v1/installation.js";
-import { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
-import { SiteProblem } from "./problems.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { ServiceProblems } from "../../node/v1/installation.ts";
+import { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.ts";
+import { SiteProblem } from "./problems.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

@@ -15,12 +15,12 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { CredentialKind } from "../../node/v1/installation.js";
-import { LogPosition } from "./events.js";
-import { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
-import { IssuedCertificate, Outcome, UpdateState } from "./host.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { CredentialKind } from "../../node/v1/installation.ts";
+import { LogPosition } from "./events.ts";
+import { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.ts";
+import { IssuedCertificate, Outcome, UpdateState } from "./host.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

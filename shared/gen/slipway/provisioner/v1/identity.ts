@@ -15,9 +15,9 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { Refusal } from "./host.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { Refusal } from "./host.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

@@ -15,8 +15,8 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { NodeFilter } from "./fleet.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { NodeFilter } from "./fleet.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

@@ -15,8 +15,8 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Finding } from "./findings.js";
-import { NodeFilter, RunningClone } from "./fleet.js";
+import { Finding } from "./findings.ts";
+import { NodeFilter, RunningClone } from "./fleet.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

@@ -15,13 +15,13 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { ClusterStatus } from "./cluster.js";
-import { NodeRecord } from "./fleet.js";
-import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
-import { Binding, NodeKeysStatus } from "./identity.js";
-import { SiteProblems } from "./problems.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { ClusterStatus } from "./cluster.ts";
+import { NodeRecord } from "./fleet.ts";
+import { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.ts";
+import { Binding, NodeKeysStatus } from "./identity.ts";
+import { SiteProblems } from "./problems.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

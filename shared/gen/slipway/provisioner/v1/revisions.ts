@@ -15,8 +15,8 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { PlanNodesResponse } from "./plan.js";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { PlanNodesResponse } from "./plan.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

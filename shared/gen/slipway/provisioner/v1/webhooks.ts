@@ -15,9 +15,9 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { Duration } from "../../../google/protobuf/duration.js";
-import { Timestamp } from "../../../google/protobuf/timestamp.js";
-import { LogPosition } from "./events.js";
+import { Duration } from "../../../google/protobuf/duration.ts";
+import { Timestamp } from "../../../google/protobuf/timestamp.ts";
+import { LogPosition } from "./events.ts";
 
 export const protobufPackage = "slipway.provisioner.v1";
 

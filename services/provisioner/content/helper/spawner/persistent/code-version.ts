@@ -5,7 +5,7 @@
 // If the writer pauses for longer, a request fails as it would in exec mode, and the next write counts as another change.
 
 import { statSync } from 'node:fs';
-import { type Clock, sleep } from '../../../../../../shared/async/clock.js';
+import { type Clock, sleep } from '../../../../../../shared/async/clock.ts';
 
 /** How long changed files must stay the same before a process is started from them. */
 const quietMs = 500;

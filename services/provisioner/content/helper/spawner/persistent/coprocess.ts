@@ -1,9 +1,9 @@
 // One persistent helper process, which reads a line and answers with a line. Any protocol violation kills its process
 // group.
 
-import type { Clock, Timer } from '../../../../../../shared/async/clock.js';
-import type { Launched } from '../launch.js';
-import { killGroup } from '../process-group.js';
+import type { Clock, Timer } from '../../../../../../shared/async/clock.ts';
+import type { Launched } from '../launch.ts';
+import { killGroup } from '../process-group.ts';
 import {
   type Closed,
   type Exit,
@@ -12,9 +12,9 @@ import {
   type ProgramEnd,
   type ProgramReport,
   type Setup,
-} from '../protocol.js';
-import { Tail } from '../tail.js';
-import { Answer } from './line.js';
+} from '../protocol.ts';
+import { Tail } from '../tail.ts';
+import { Answer } from './line.ts';
 
 /** How long the pipes may stay open after the process exits, or the process may run after a pipe closes. */
 const closeTimeoutMs = 500;

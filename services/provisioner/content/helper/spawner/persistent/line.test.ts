@@ -1,6 +1,6 @@
 import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { Answer, asLine } from './line.js';
+import { Answer, asLine } from './line.ts';
 
 /** Every character that a line reader might treat as a line ending. */
 const anyLineBreak = /[\n\v\f\r\x85\u2028\u2029]/;

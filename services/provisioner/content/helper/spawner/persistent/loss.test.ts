@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import type { ProcessLoss } from '../protocol.js';
-import { describeLoss, isExpected } from './loss.js';
+import type { ProcessLoss } from '../protocol.ts';
+import { describeLoss, isExpected } from './loss.ts';
 
 const exited = (code: number | null, signal: string | null = null) =>
   ({ kind: 'EXITED', code, signal }) as const;

@@ -1,6 +1,6 @@
 // Formats messages about helper processes that have ended.
 
-import type { Closed, Exit, ProcessLoss } from '../protocol.js';
+import type { Closed, Exit, ProcessLoss } from '../protocol.ts';
 
 /** Returns a phrase such as `exited with code 3`. */
 export function describeEnd(cause: Exit | Closed): string {

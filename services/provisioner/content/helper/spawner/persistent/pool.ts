@@ -1,14 +1,14 @@
 // Pool of persistent helper processes, started on demand. It grows to the peak number of concurrent requests, which the
 // caller must limit. After the helper's code has changed, a process finishes its request and gets no other.
 
-import { type Clock, sleep } from '../../../../../../shared/async/clock.js';
-import { launch } from '../launch.js';
-import type { PipePool } from '../pipes.js';
-import type { Setup } from '../protocol.js';
-import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.js';
-import { CodeVersion } from './code-version.js';
-import { Coprocess, flushIo } from './coprocess.js';
-import { type CoprocessProvider, PersistentRequest } from './request.js';
+import { type Clock, sleep } from '../../../../../../shared/async/clock.ts';
+import { launch } from '../launch.ts';
+import type { PipePool } from '../pipes.ts';
+import type { Setup } from '../protocol.ts';
+import type { ProcessGroupListener, Program, ProgramEvents, ProgramSource } from '../source.ts';
+import { CodeVersion } from './code-version.ts';
+import { Coprocess, flushIo } from './coprocess.ts';
+import { type CoprocessProvider, PersistentRequest } from './request.ts';
 
 /**
  * The minimum idle time after an answer. Extra output in this window is detected as a protocol error; later it would be

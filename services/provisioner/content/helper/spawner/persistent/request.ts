@@ -1,11 +1,11 @@
 // One request to a persistent helper. Retries once on a new process if the first may have ended before reading the
 // request. The timeout covers both attempts, including process startup, but not the wait for code that is being written.
 
-import type { Clock } from '../../../../../../shared/async/clock.js';
-import { notStarted } from '../launch.js';
-import type { ProgramReport } from '../protocol.js';
-import type { Program, ProgramEvents } from '../source.js';
-import type { Coprocess } from './coprocess.js';
+import type { Clock } from '../../../../../../shared/async/clock.ts';
+import { notStarted } from '../launch.ts';
+import type { ProgramReport } from '../protocol.ts';
+import type { Program, ProgramEvents } from '../source.ts';
+import type { Coprocess } from './coprocess.ts';
 
 /** Lends out persistent processes. */
 export interface CoprocessProvider {

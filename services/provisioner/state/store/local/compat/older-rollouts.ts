@@ -2,10 +2,10 @@
 // Remove it when a migration has rewritten those entries.
 
 import * as z from 'zod';
-import { type KeyedRow, toEntry } from '../../keyed-rows.js';
-import type { SpaceName } from '../../keyed-store.js';
-import { birthTimeOf } from '../copy-id.js';
-import { logFolderOf } from '../open.js';
+import { type KeyedRow, toEntry } from '../../keyed-rows.ts';
+import type { SpaceName } from '../../keyed-store.ts';
+import { birthTimeOf } from '../copy-id.ts';
+import { logFolderOf } from '../open.ts';
 
 const space: SpaceName = 'rollouts';
 const stampedSchema = z.looseObject({ storeId: z.string() });

@@ -1,11 +1,11 @@
 // Verifies an event log by reading all of it. A damaged page can crash the process, so the provisioner runs this in a
 // child process through inspect.ts.
 
-import { messageOf } from '../../../../../../shared/errors.js';
-import { LmdbFile } from '../lmdb-file.js';
-import { LmdbStore } from '../lmdb-store.js';
-import { ForeignLogError, isDamage, validateOrigin } from '../origin.js';
-import type { InspectionResult } from './result.js';
+import { messageOf } from '../../../../../../shared/errors.ts';
+import { LmdbFile } from '../lmdb-file.ts';
+import { LmdbStore } from '../lmdb-store.ts';
+import { ForeignLogError, isDamage, validateOrigin } from '../origin.ts';
+import type { InspectionResult } from './result.ts';
 
 /** @throws any error that does not prove corruption */
 export async function checkLog(folder: string, site: string): Promise<InspectionResult> {

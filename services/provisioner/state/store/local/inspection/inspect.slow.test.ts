@@ -13,13 +13,13 @@ import {
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { silentLogger } from '../../../../../../shared/telemetry/logger.js';
-import { FakeClock } from '../../../../../../test/support/fakes/fake-clock.js';
-import { usedBytes } from '../../../../../../test/support/log-file.js';
-import { eventRecord } from '../../record.js';
-import { openStore } from '../open.js';
-import { isDamage } from '../origin.js';
-import { inspect } from './inspect.js';
+import { silentLogger } from '../../../../../../shared/telemetry/logger.ts';
+import { FakeClock } from '../../../../../../test/support/fakes/fake-clock.ts';
+import { usedBytes } from '../../../../../../test/support/log-file.ts';
+import { eventRecord } from '../../record.ts';
+import { openStore } from '../open.ts';
+import { isDamage } from '../origin.ts';
+import { inspect } from './inspect.ts';
 
 const pageBytes = 4_096;
 let dataDir: string;

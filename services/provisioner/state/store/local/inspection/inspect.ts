@@ -5,9 +5,9 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
-import { nodeArgsFor } from '../../../../../../shared/process/node-args.js';
-import { tryToWrite } from '../disk.js';
-import { type InspectionResult, readFailedExitCode } from './result.js';
+import { nodeArgsFor } from '../../../../../../shared/process/node-args.ts';
+import { tryToWrite } from '../disk.ts';
+import { type InspectionResult, readFailedExitCode } from './result.ts';
 
 /** The signals that a truncated or corrupt file can cause. */
 const fatalSignals: readonly (NodeJS.Signals | null)[] = [

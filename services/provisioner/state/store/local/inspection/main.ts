@@ -1,15 +1,15 @@
 // Entry point of the child process that inspect.ts starts: `main FOLDER SITE`. Checks a whole event log and prints
 // the result to stdout as JSON, or the error to stderr.
 
-import { messageOf } from '../../../../../../shared/errors.js';
-import { ignoreReloadSignals } from '../../../../../../shared/process/early-signals.js';
-import { errnoOf } from '../errno.js';
-import { LmdbLoadError } from '../lmdb-library.js';
-import { readFailedExitCode } from './result.js';
+import { messageOf } from '../../../../../../shared/errors.ts';
+import { ignoreReloadSignals } from '../../../../../../shared/process/early-signals.ts';
+import { errnoOf } from '../errno.ts';
+import { LmdbLoadError } from '../lmdb-library.ts';
+import { readFailedExitCode } from './result.ts';
 
 // Log rotation may signal the whole process group.
 ignoreReloadSignals(process);
-const { checkLog } = await import('./check-log.js');
+const { checkLog } = await import('./check-log.ts');
 
 const [folder = '', site = ''] = process.argv.slice(2);
 try {

@@ -7,9 +7,9 @@
 // An older member blocks newer ones until its lease expires, so that a crash does not prevent the upgrade. A newer member
 // blocks older ones for as long as it is listed, so that none can take its place after an outage of the database.
 
-import { StartError } from '../../../../../../shared/process/start-error.js';
-import { alterBusyTables } from '../busy-tables.js';
-import { DatabaseError, type Queryable } from '../database.js';
+import { StartError } from '../../../../../../shared/process/start-error.ts';
+import { alterBusyTables } from '../busy-tables.ts';
+import { DatabaseError, type Queryable } from '../database.ts';
 
 const isOlder = (version: string): string => `${version} ~ '^0[.][0-5][.]'`;
 const isNewer = (version: string): string => `${version} !~ '^0[.][0-6][.]'`;

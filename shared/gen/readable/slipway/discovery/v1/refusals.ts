@@ -2,7 +2,7 @@
 // source: slipway/discovery/v1/refusals.proto
 
 /* eslint-disable */
-import type { Refusal, RefusalSummary } from "../../provisioner/v1/host.js";
+import type { Refusal, RefusalSummary } from "../../provisioner/v1/host.ts";
 
 /** Lists the nodes that were refused before they could be provisioned. */
 

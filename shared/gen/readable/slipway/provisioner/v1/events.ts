@@ -2,10 +2,10 @@
 // source: slipway/provisioner/v1/events.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { ServiceProblems } from "../../node/v1/installation.js";
-import type { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.js";
-import type { SiteProblem } from "./problems.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { ServiceProblems } from "../../node/v1/installation.ts";
+import type { HostState, IssuedCertificate, Outcome, Step, UpdateState } from "./host.ts";
+import type { SiteProblem } from "./problems.ts";
 
 /**
  * The provisioner's event API, for other services, the CLI and dashboards.

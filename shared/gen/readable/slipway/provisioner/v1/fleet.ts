@@ -2,11 +2,11 @@
 // source: slipway/provisioner/v1/fleet.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { CredentialKind } from "../../node/v1/installation.js";
-import type { LogPosition } from "./events.js";
-import type { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.js";
-import type { IssuedCertificate, Outcome, UpdateState } from "./host.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { CredentialKind } from "../../node/v1/installation.ts";
+import type { LogPosition } from "./events.ts";
+import type { Finding, FindingGroup, HealthCounts, NodeHealth } from "./findings.ts";
+import type { IssuedCertificate, Outcome, UpdateState } from "./host.ts";
 
 /** The API for the persistent record of each node, and for restarting and stopping nodes. */
 

@@ -2,8 +2,8 @@
 // source: slipway/provisioner/v1/identity.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { Refusal } from "./host.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { Refusal } from "./host.ts";
 
 /**
  * The API for the bindings between names and node keys.

@@ -2,8 +2,8 @@
 // source: slipway/provisioner/v1/inspection.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { NodeFilter } from "./fleet.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { NodeFilter } from "./fleet.ts";
 
 /** The API for the problems of configured nodes, and for their last confirmed configurations. */
 

@@ -2,8 +2,8 @@
 // source: slipway/provisioner/v1/plan.proto
 
 /* eslint-disable */
-import type { Finding } from "./findings.js";
-import type { NodeFilter, RunningClone } from "./fleet.js";
+import type { Finding } from "./findings.ts";
+import type { NodeFilter, RunningClone } from "./fleet.ts";
 
 /** The API that predicts what an update would change on each node. */
 

@@ -2,12 +2,12 @@
 // source: slipway/provisioner/v1/provisioner.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { ClusterStatus } from "./cluster.js";
-import type { NodeRecord } from "./fleet.js";
-import type { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.js";
-import type { Binding, NodeKeysStatus } from "./identity.js";
-import type { SiteProblems } from "./problems.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { ClusterStatus } from "./cluster.ts";
+import type { NodeRecord } from "./fleet.ts";
+import type { HostRefusals, HostState, Outcome, RefusalSummary, Step } from "./host.ts";
+import type { Binding, NodeKeysStatus } from "./identity.ts";
+import type { SiteProblems } from "./problems.ts";
 
 /** The provisioner's status and control API for operators. */
 

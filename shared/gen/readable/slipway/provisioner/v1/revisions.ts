@@ -2,7 +2,7 @@
 // source: slipway/provisioner/v1/revisions.proto
 
 /* eslint-disable */
-import type { PlanNodesResponse } from "./plan.js";
+import type { PlanNodesResponse } from "./plan.ts";
 
 /** The API that publishes the profiles of a site, and lists their history. */
 

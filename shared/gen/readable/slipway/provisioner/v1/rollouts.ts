@@ -2,7 +2,7 @@
 // source: slipway/provisioner/v1/rollouts.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
 
 /** The API that applies an operation to many nodes, a few at a time. */
 

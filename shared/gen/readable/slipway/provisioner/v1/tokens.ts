@@ -2,7 +2,7 @@
 // source: slipway/provisioner/v1/tokens.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
 
 /** The API that issues, lists and revokes provisioning tokens. */
 

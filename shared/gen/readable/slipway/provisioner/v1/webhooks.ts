@@ -2,8 +2,8 @@
 // source: slipway/provisioner/v1/webhooks.proto
 
 /* eslint-disable */
-import type { Duration } from "../../../../../grpc/duration-ms.js";
-import type { LogPosition } from "./events.js";
+import type { Duration } from "../../../../../grpc/duration-ms.ts";
+import type { LogPosition } from "./events.ts";
 
 /** The API that shows and controls the provisioner's webhooks. */
 
