@@ -3,7 +3,7 @@ clean: true
 inputs:
   - directory: proto
 plugins:
-  - local: [node, --import, tsx, packaging/protoc-gen-messages.ts]
+  - local: [node, packaging/protoc-gen-messages.ts]
     out: shared/gen
     strategy: all
     include_imports: true
@@ -22,7 +22,7 @@ plugins:
       - annotateFilesWithVersion=false
       - useDate=true
   # The result types of the exported client. client/readable.ts converts messages to them.
-  - local: [node, --import, tsx, packaging/protoc-gen-readable.ts]
+  - local: [node, packaging/protoc-gen-readable.ts]
     out: shared/gen/readable
     strategy: all
     types:
@@ -54,6 +54,6 @@ plugins:
       - exportCommonSymbols=false
       - annotateFilesWithVersion=false
       - useDate=true
-  - local: [node, --import, tsx, packaging/protoc-gen-descriptors.ts]
+  - local: [node, packaging/protoc-gen-descriptors.ts]
     out: shared/gen
     strategy: all

@@ -13,4 +13,6 @@ for (const { name, value: values } of request.protoFile.flatMap((file) => file.e
   for (const value of values) value.name = value.name.replace(prefix, '');
 }
 const input = toBinary(CodeGeneratorRequestSchema, request);
-process.stdout.write(execFileSync('node_modules/.bin/protoc-gen-ts_proto', { input, maxBuffer: 64 << 20 }));
+// Captures stderr, because ts-proto warns about every M option that ends in .ts. A failure still throws with that text.
+const options = { input, maxBuffer: 64 << 20, stdio: 'pipe' } as const;
+process.stdout.write(execFileSync('node_modules/.bin/protoc-gen-ts_proto', options));

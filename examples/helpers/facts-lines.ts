@@ -1,7 +1,6 @@
 #!/usr/bin/env node
 // A version of facts.ts for `helper_mode: persistent`. Put slow set-up, such as a database connection, before the
 // loop. An uncaught exception fails the current node's run, and the provisioner starts a new process.
-// Before Node.js 22.18, run this file with `node --import tsx facts-lines.ts`.
 
 import { createInterface } from 'node:readline';
 

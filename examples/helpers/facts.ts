@@ -1,6 +1,5 @@
 #!/usr/bin/env node
 // Configures a node by its facts: nodes of a role share a collective, and retired machines are shut down.
-// Before Node.js 22.18, run this file with `node --import tsx facts.ts`.
 
 import { json } from 'node:stream/consumers';
 

@@ -27,7 +27,7 @@ export const nodeBundle = {
   bundle: true,
   platform: 'node',
   format: 'esm',
-  target: 'node22',
+  target: 'node26',
   // Node.js keeps the source in memory. Identifiers are not shortened, so stack traces stay readable.
   minifyWhitespace: true,
   lineLimit: 200,

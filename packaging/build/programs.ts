@@ -36,7 +36,7 @@ const libraryProtos = ['@grpc/grpc-js/proto', '@grpc/reflection/build/proto', 'g
 const useServiceBundles: Plugin = {
   name: 'use-service-bundles',
   setup(bundler): void {
-    bundler.onResolve({ filter: /\/services\/[^/]+\/program\.[jt]s$/ }, ({ path, kind }) => {
+    bundler.onResolve({ filter: /\/services\/[^/]+\/program\.ts$/ }, ({ path, kind }) => {
       if (kind === 'entry-point') return undefined;
       return { path: `../${basename(dirname(path))}/program.js`, external: true };
     });

@@ -75,7 +75,7 @@ npm run --silent package:client -- --out "$files" >/dev/null
 npm run --silent package -- --pinned-node --compression "$compression" --out "$files" >/dev/null
 # A chart without dependencies is a plain archive of its directory.
 tar -czf "$files/slipway-chart-$version.tgz" --owner=0 --group=0 --transform 's/^helm/slipway/' -C deploy helm
-node --import tsx packaging/release/print-sbom.ts >"$files/slipway-$version.cdx.json"
+node packaging/release/print-sbom.ts >"$files/slipway-$version.cdx.json"
 
 cd "$files"
 sha256sum slipway* >SHA256SUMS

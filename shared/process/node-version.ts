@@ -1,7 +1,7 @@
 // Refuses an unsupported Node.js at the start. A missing API would otherwise fail in the middle of a change.
 
 /** The same as `engines` in package.json. */
-export const oldestNode = '22.15.0';
+export const oldestNode = '26.13.0';
 
 /** Returns undefined if Slipway runs on this version of Node.js. */
 export function nodeVersionProblem(version: string): string | undefined {

@@ -55,7 +55,7 @@ test('a process exits although nobody reads its output and a child has made it b
     spawnSync('true', { stdio: 'inherit' });
     for (let line = 0; line < 10_000; line++) log.info('x'.repeat(1000));
     process.exit(7);`;
-  const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script]);
+  const child = spawn(process.execPath, ['--input-type=module', '-e', script]);
   onTestFinished(() => void child.kill('SIGKILL'));
   expect(await once(child, 'exit')).toEqual([7, null]);
 });

@@ -97,11 +97,10 @@ describe('createLogger', () => {
       for (let line = 0; line < 40_000; line++) log.info('40,000 copies of this line do not fit in the log buffer');
       process.exit(7);
     `;
-    const { status, stderr } = spawnSync(
-      process.execPath,
-      ['--import', 'tsx', '--input-type=module', '-e', script],
-      { encoding: 'utf8', timeout: 20_000 },
-    );
+    const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
+      encoding: 'utf8',
+      timeout: 20_000,
+    });
     expect(stderr).toMatch(/^the log cannot be written, lines may be lost: ENOSPC.*\n$/);
     expect(status).toBe(7);
   });
@@ -112,7 +111,7 @@ describe('createLogger', () => {
       const log = createLogger({ service: 'x', site: 'lab', level: 'info', logfile: 'stdout' });
       for (let n = 0; n < 1000; n++) log.info({ n }, 'x'.repeat(100));
       process.exit(0);`;
-    const run = spawnSync(process.execPath, ['--import', 'tsx', '--input-type=module', '-e', script], {
+    const run = spawnSync(process.execPath, ['--input-type=module', '-e', script], {
       encoding: 'utf8',
     });
     expect(run.stderr).toBe('');

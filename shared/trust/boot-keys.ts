@@ -1,7 +1,7 @@
 // Caches boot public keys by certificate hash. Nodes report repeatedly, and parsing a certificate takes as
 // long as verifying a signature.
 
-import { createPublicKey, type JsonWebKey, KeyObject } from 'node:crypto';
+import { createPublicKey, KeyObject, type webcrypto } from 'node:crypto';
 import type { Clock } from '../async/clock.ts';
 import { TtlCache } from '../async/ttl-cache.ts';
 
@@ -17,7 +17,7 @@ const maxParsedKeys = 2_000;
 
 /** A size-bounded cache with a TTL. */
 export class BootKeyCache {
-  readonly #cache: TtlCache<string, KeyObject | JsonWebKey>;
+  readonly #cache: TtlCache<string, KeyObject | webcrypto.JsonWebKey>;
 
   /** @param capacity should cover all boots. Nodes report in rotation, so a smaller cache rarely hits. */
   constructor(clock: Clock, capacity: number) {

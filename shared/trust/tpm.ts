@@ -1,6 +1,6 @@
 // The TPM 2.0 public area (TPM 2.0 Library, part 2, TPM2B_PUBLIC), and the proof that a node has a TPM.
 
-import { createHash, createHmac, createPublicKey, type JsonWebKey, type KeyObject } from 'node:crypto';
+import { createHash, createHmac, createPublicKey, type KeyObject, type webcrypto } from 'node:crypto';
 
 export type TpmAlgorithm = 'rsa2048' | 'ecc256' | 'ecc384';
 
@@ -54,14 +54,14 @@ export function parseTpmPublic(bytes: Buffer): TpmPublic {
   }
 }
 
-function readRsa(reader: TpmReader): [TpmAlgorithm, JsonWebKey] {
+function readRsa(reader: TpmReader): [TpmAlgorithm, webcrypto.JsonWebKey] {
   const [bits, exponent, modulus] = [reader.uint(2), reader.uint(4), reader.sized()];
   if (bits !== 2_048 || modulus.length !== 256 || ![0, 65_537].includes(exponent))
     invalid('it is not RSA-2048 with the exponent 65537');
   return ['rsa2048', { kty: 'RSA', n: modulus.toString('base64url'), e: 'AQAB' }];
 }
 
-function readEcc(reader: TpmReader): [TpmAlgorithm, JsonWebKey] {
+function readEcc(reader: TpmReader): [TpmAlgorithm, webcrypto.JsonWebKey] {
   const bits = curves[reader.uint(2)] ?? invalid('its curve is not P-256 or P-384');
   reader.skipScheme();
   // A TPM may leave out leading zeros.

@@ -81,7 +81,7 @@ const fullParts = [
   // The smoke test runs `npm run demo`, which builds dist/ if it is stale. All later suites use that build.
   suite('smoke'),
   // The wrapper also fails if a cell of the matrix was not run.
-  suite('matrix', ['node', '--import', 'tsx', 'test/faults/main.ts', '--project', 'matrix']),
+  suite('matrix', ['node', 'test/faults/main.ts', '--project', 'matrix']),
   ...['slow-unit', 'contract', 'integration', 'e2e'].map((name) => suite(name)),
 ];
 const optionalSuites = ['faults', 'fleets', 'browser', 'cluster', 'package', 'containers', 'machine'];

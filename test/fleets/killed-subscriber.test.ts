@@ -94,14 +94,7 @@ async function killSubscribers(stack: Stack, file: string, isFinished: () => boo
 }
 
 function startSubscriber(stack: Stack, file: string) {
-  const args = [
-    '--import',
-    'tsx',
-    program,
-    `127.0.0.1:${stack.ports.provisioner}`,
-    file,
-    stack.trust?.certificates ?? '',
-  ];
+  const args = [program, `127.0.0.1:${stack.ports.provisioner}`, file, stack.trust?.certificates ?? ''];
   const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'ignore'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   let hasReceived = false;

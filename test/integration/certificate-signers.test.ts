@@ -187,7 +187,7 @@ test('signs through Vault, and defers while its token has expired or it is seale
   await expect(open({ vault: settings }, () => parseCertificates(root))).rejects.toThrow('chains to, tls.ca');
 
   writeFileSync(token_file, vault('token create -ttl=1s -field=token'));
-  await expect.poll(issue, { interval: 500 }).toEqual(unavailable('token_file has expired'));
+  await expect.poll(() => issue(), { interval: 500 }).toEqual(unavailable('token_file has expired'));
   expect(states()[0]?.problem).toContain('HTTP 403');
   writeFileSync(token_file, 'root\n');
   expect(await issue()).toMatchObject({ kind: 'ISSUED' });

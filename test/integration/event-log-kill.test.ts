@@ -19,7 +19,7 @@ const follow = pathToFileURL(join(import.meta.dirname, '../../cli/demo/launch/fo
 
 /** Kills the writer after `commits` commit notices. Returns the last sequence number that it printed. */
 async function writeAndKill(dataDir: string, commits: number): Promise<number> {
-  const args = ['--import', 'tsx', '--import', follow, writer, dataDir];
+  const args = ['--import', follow, writer, dataDir];
   const child = spawn(process.execPath, args, { stdio: ['pipe', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
   const ended = once(child, 'exit');

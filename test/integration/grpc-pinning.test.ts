@@ -199,7 +199,7 @@ test.each([
     near.pipe(far);
     near.on('close', () => far.destroy());
     let passed = 0;
-    far.on('data', (chunk) => {
+    far.on('data', (chunk: Buffer) => {
       near.write(chunk.subarray(0, Math.max(bytes - passed, 0)));
       passed += chunk.length;
     });

@@ -396,7 +396,7 @@ describe('the spawner', () => {
     const script = await harness.script('sleep 600 & sleep 600');
     const service = spawn(
       process.execPath,
-      ['--import', 'tsx', fileURLToPath(new URL('./helper-service.ts', import.meta.url)), script],
+      [fileURLToPath(new URL('./helper-service.ts', import.meta.url)), script],
       { env: harness.env, stdio: ['ignore', 'pipe', 'inherit'] },
     );
     await eventually(

@@ -34,14 +34,12 @@ test('the minimal example configures every node', async () => {
   expect('configuration' in reply && reply.configuration.get('plugin.choria.server.provision')).toBe('false');
 });
 
-const tsx = ['node', '--import', 'tsx'] as const;
-
 describe.each([
   ['Python', 'python3', 'exec', [projectFile('examples/helpers/facts.py')]],
   ['Ruby', 'ruby', 'exec', [projectFile('examples/helpers/facts.rb')]],
-  ['TypeScript', 'node', 'exec', [...tsx, projectFile('examples/helpers/facts.ts')]],
+  ['TypeScript', 'node', 'exec', [projectFile('examples/helpers/facts.ts')]],
   ['Python', 'python3', 'persistent', [projectFile('examples/helpers/facts-lines.py')]],
-  ['TypeScript', 'node', 'persistent', [...tsx, projectFile('examples/helpers/facts-lines.ts')]],
+  ['TypeScript', 'node', 'persistent', [projectFile('examples/helpers/facts-lines.ts')]],
 ] as const)('the example in %s', (_language, interpreter, mode, command) => {
   test.skipIf(!isInstalled(interpreter))(`decides by the facts (helper_mode: ${mode})`, async () => {
     const helper = harness.helper(command, { mode });

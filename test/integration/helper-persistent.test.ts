@@ -602,7 +602,7 @@ describe('shutdown', () => {
         : `read -r line; sleep 600 & echo '{}'; trap '' PIPE; sleep 600`,
     );
     const program = fileURLToPath(new URL('./helper-service.ts', import.meta.url));
-    const service = spawn(process.execPath, ['--import', 'tsx', program, script, 'persistent'], {
+    const service = spawn(process.execPath, [program, script, 'persistent'], {
       env: harness.env,
       stdio: ['pipe', 'pipe', 'inherit'],
     });

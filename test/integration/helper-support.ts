@@ -90,7 +90,7 @@ export class HelperHarness {
 
   /** Returns the marked processes, except for the spawner. */
   async programs(): Promise<ProcessInfo[]> {
-    return (await this.#marked()).filter(({ command }) => !isSpawner(command) && !isCompiler(command));
+    return (await this.#marked()).filter(({ command }) => !isSpawner(command));
   }
 
   async spawners(): Promise<ProcessInfo[]> {
@@ -125,11 +125,6 @@ function killIfRunning(pid: number): void {
 
 function isSpawner(command: string): boolean {
   return /spawner\/main\.[jt]s/.test(command);
-}
-
-/** When the spawner runs from source, tsx starts an esbuild process beside it. */
-function isCompiler(command: string): boolean {
-  return command.includes('/esbuild');
 }
 
 async function describeProcess(pid: string, mark: string): Promise<ProcessInfo | undefined> {

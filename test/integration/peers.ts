@@ -47,7 +47,7 @@ export async function startTls(options: TlsOptions): Promise<{
   const received: Buffer[] = [];
   const peer = createTlsServer(options, (socket) => {
     socket.on('error', () => {});
-    socket.on('data', (bytes) => received.push(bytes));
+    socket.on('data', (bytes: Buffer) => received.push(bytes));
   });
   peer.on('connection', (socket) => onTestFinished(() => void socket.destroy()));
   peer.on('tlsClientError', () => {});

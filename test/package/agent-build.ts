@@ -18,11 +18,8 @@ export function lacks(...programs: readonly string[]): boolean {
 export function runPackage(args: readonly string[], env: NodeJS.ProcessEnv = {}) {
   const options = { cwd: projectRoot(), env: { PATH: process.env.PATH, ...env } };
   return new Promise<{ code: unknown; stdout: string; stderr: string }>((resolve) => {
-    execFile(
-      process.execPath,
-      ['--import', 'tsx', 'packaging/agent/main.ts', ...args],
-      options,
-      (error, stdout, stderr) => resolve({ code: error?.code ?? 0, stdout, stderr }),
+    execFile(process.execPath, ['packaging/agent/main.ts', ...args], options, (error, stdout, stderr) =>
+      resolve({ code: error?.code ?? 0, stdout, stderr }),
     );
   });
 }

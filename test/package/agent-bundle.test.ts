@@ -25,7 +25,7 @@ async function metafileOf(contents: string, options: BuildOptions = {}): Promise
 test.each([
   [`export { extract } from 'tar';`, /<stdin> -> node_modules\/tar\//],
   [`export const library = require('re2js');`, /<stdin> -> node_modules\/re2js\//],
-  [`export * from './shared/grpc/server/reflection.js';`, /reflection\.ts -> .*@grpc\/reflection\//],
+  [`export * from './shared/grpc/server/reflection.ts';`, /reflection\.ts -> .*@grpc\/reflection\//],
   [`export { service } from 'grpc-health-check';`, /grpc-health-check.* -> .*@grpc\/proto-loader\//],
   [`import { z } from 'zod'; export const name = z.string();`, /locales.*import \* as z/],
 ])('rejects a start with %s', async (source, message) => {
@@ -35,7 +35,7 @@ test.each([
 
 test('accepts libraries that load on demand from the same file', async () => {
   const metafile = await metafileOf(`
-    export * from './shared/on-demand-libraries.js';
+    export * from './shared/on-demand-libraries.ts';
     export const loadTar = () => import('tar');`);
   expect(() => assertLightStart(metafile, ['<stdin>'])).not.toThrow();
   expect(() => assertSelfContained(metafile, '<stdin>')).not.toThrow();

@@ -32,7 +32,7 @@ export class Flow {
     this.#to = to;
     this.#options = options;
     this.#discarding = to === undefined;
-    from.on('data', (bytes) => this.#receive(bytes));
+    from.on('data', (bytes: Buffer) => this.#receive(bytes));
     from.on('end', () => this.#receive('END'));
     to?.on('drain', () => this.#resumeIfDrained());
   }

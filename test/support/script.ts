@@ -31,13 +31,7 @@ export function runScript(
   options: { readonly args?: readonly string[]; readonly env?: NodeJS.ProcessEnv } = {},
 ): Script {
   // `node -e` has no script path in process.argv, so insert a placeholder.
-  const nodeArgs = [
-    '--import',
-    'tsx',
-    '--input-type=module',
-    '-e',
-    `process.argv.splice(1, 0, 'script');${source}`,
-  ];
+  const nodeArgs = ['--input-type=module', '-e', `process.argv.splice(1, 0, 'script');${source}`];
   const child = spawn(process.execPath, [...nodeArgs, '--', ...(options.args ?? [])], {
     env: { PATH: process.env.PATH, ...options.env },
     stdio: ['ignore', 'pipe', 'pipe'],

@@ -27,7 +27,7 @@ async function run(dir: string): Promise<{ totals: object; lines: string[] }> {
 function command(...args: string[]): Promise<{ code: number | null; stdout: string; stderr: string }> {
   return new Promise((resolve) => {
     const main = join(ownFolder, 'main.ts');
-    const child = execFile(process.execPath, ['--import', 'tsx', main, ...args], (_error, stdout, stderr) => {
+    const child = execFile(process.execPath, [main, ...args], (_error, stdout, stderr) => {
       resolve({ code: child.exitCode, stdout, stderr });
     });
   });

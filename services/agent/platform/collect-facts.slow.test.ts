@@ -2,11 +2,11 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { nodeArgsFor } from '../../../shared/process/node-args.ts';
+import { modulePath } from '../../../shared/process/module-path.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { readOsRelease } from './os-release.ts';
 
-const collector = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')];
+const collector = [process.execPath, modulePath(import.meta.url, './collect-facts')];
 const hasNamespaces = spawnSync('sh', ['-c', 'unshare -mn ip link add eno1 type veth']).status === 0;
 
 /** Runs the collector with one program replaced by a script, and returns the lines that it prints. */

@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { nodeArgsFor } from '../../../shared/process/node-args.ts';
+import { modulePath } from '../../../shared/process/module-path.ts';
 import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.ts';
 import { killGroup } from './process-group.ts';
 
@@ -20,7 +20,7 @@ export async function readFactsJson(
   warn: (message: string) => void,
   onCollectorFailed: (message: string) => void = warn,
 ): Promise<string> {
-  const command = [process.execPath, ...nodeArgsFor(import.meta.url, './collect-facts')] as const;
+  const command = [process.execPath, modulePath(import.meta.url, './collect-facts')] as const;
   const facts = await collectFacts(command, collectTimeoutMs, onCollectorFailed);
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));

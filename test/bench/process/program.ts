@@ -14,7 +14,7 @@ export class Program {
   constructor(file: string, args: readonly string[]) {
     this.#name = file;
     const path = fileURLToPath(new URL(`../../${file}`, import.meta.url));
-    this.#child = spawn(process.execPath, ['--import', 'tsx', path, ...args], {
+    this.#child = spawn(process.execPath, [path, ...args], {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     this.#lines = createInterface({ input: this.#child.stdout })[Symbol.asyncIterator]();

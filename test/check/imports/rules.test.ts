@@ -6,16 +6,16 @@ function problemsIn(sources: Record<string, string>): string[] {
 }
 
 function importing(module: string): string {
-  return `import { x } from '${module}.js';`;
+  return `import { x } from '${module}.ts';`;
 }
 
 describe('folder cycles', () => {
   it.each([
     ['an import', importing('../a/other')],
-    ['a type-only import', "import type {\n  X,\n} from '../a/other.js';"],
-    ['a re-export', "export { x } from '../a/other.js';"],
-    ['a side-effect import', "import '../a/other.js';"],
-    ['a dynamic import', "await import('../a/other.js');"],
+    ['a type-only import', "import type {\n  X,\n} from '../a/other.ts';"],
+    ['a re-export', "export { x } from '../a/other.ts';"],
+    ['a side-effect import', "import '../a/other.ts';"],
+    ['a dynamic import', "await import('../a/other.ts');"],
   ])('reports a cycle once if %s closes it', (_, statement) => {
     expect(problemsIn({ 'shared/a/x.ts': importing('../b/other'), 'shared/b/x.ts': statement })).toEqual([
       'shared/a/ is part of an import cycle:\n' +

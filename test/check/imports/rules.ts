@@ -26,9 +26,9 @@ function isTest(path: string): boolean {
 }
 
 function parseImports(from: string, text: string): Import[] {
-  return [...text.matchAll(/\b(?:from|import)[\s(]+'(\.[^']*)\.(?:js|tsx?)'/g)].map(([, specifier]) => ({
+  return [...text.matchAll(/\b(?:from|import)[\s(]+'(\.[^']*)'/g)].map(([, specifier = '']) => ({
     from,
-    to: posix.join(posix.dirname(from), `${specifier}.ts`),
+    to: posix.join(posix.dirname(from), specifier),
   }));
 }
 

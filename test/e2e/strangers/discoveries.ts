@@ -63,7 +63,7 @@ export class FalseDiscovery {
   }
 
   #record(socket: Socket): void {
-    socket.on('data', (bytes) => this.#read.push(bytes));
+    socket.on('data', (bytes: Buffer) => this.#read.push(bytes));
     socket.on('error', () => socket.destroy());
     onTestFinished(() => void socket.destroy());
   }

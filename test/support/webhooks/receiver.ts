@@ -6,11 +6,27 @@ import { writeFileSync } from 'node:fs';
 import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
-import { CloudEvent, HTTP } from 'cloudevents';
 import { Webhook } from 'standardwebhooks';
 import { expect, onTestFinished } from 'vitest';
+import * as z from 'zod';
 import { freePorts } from '../../../cli/demo/launch/ports.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
+
+/** The JSON format of CloudEvents 1.0. test/package/cloudevents.test.ts also uses the official SDK. */
+const cloudEvent = z
+  .object({
+    specversion: z.literal('1.0'),
+    id: z.string().min(1),
+    source: z.string().regex(/^(?:[\w.~:/?#@!$&'()*+,;=-]|%[\dA-F]{2})+$/i),
+    type: z.string().min(1),
+    subject: z.string().min(1).optional(),
+    time: z.iso.datetime({ offset: true }).optional(),
+    datacontenttype: z.string().min(1).optional(),
+    dataschema: z.url().optional(),
+    data: z.unknown(),
+  })
+  .catchall(z.union([z.string(), z.int32(), z.boolean()]))
+  .refine((event) => Object.keys(event).every((name) => /^[a-z0-9]{1,20}$/.test(name)));
 
 export interface ReceivedEvent {
   readonly id: string;
@@ -95,11 +111,10 @@ export class Receiver {
     try {
       const parsed = new Webhook(this.secret).verify(body, headers as Record<string, string>);
       const events = [parsed].flat() as ReceivedEvent[];
-      expect(headers['content-type']?.includes('-batch')).toBe(Array.isArray(parsed));
-      expect([HTTP.toEvent({ headers, body })].flat().map(({ id }) => id)).toEqual(
-        events.map(({ id }) => id),
+      expect(headers['content-type']?.split(';')[0]).toBe(
+        Array.isArray(parsed) ? 'application/cloudevents-batch+json' : 'application/cloudevents+json',
       );
-      for (const event of events) new CloudEvent({ ...event }, true).validate();
+      for (const event of events) cloudEvent.parse(event);
       const received = { id: String(headers['webhook-id']), url, headers, body, events };
       this.requests.push(received);
       const status = this.answer(received, response);

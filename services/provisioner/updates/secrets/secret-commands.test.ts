@@ -263,7 +263,7 @@ test('uses neither value of a name that is in both places', async () => {
   expect(await site.valueOf()).toBe('stored');
 
   writeFileSync(join(file, 'db-1'), 'from the file');
-  await expect.poll(site.valueOf).toContain('but the secret is also stored');
+  await expect.poll(() => site.valueOf()).toContain('but the secret is also stored');
   await site.remove();
   expect(await site.valueOf()).toBe('from the file');
 });

@@ -2,7 +2,7 @@
 
 import { type ChildProcess, spawn } from 'node:child_process';
 import type { Duplex } from 'node:stream';
-import { nodeArgsFor } from '../../../../../shared/process/node-args.ts';
+import { modulePath } from '../../../../../shared/process/module-path.ts';
 import { Bytes } from './bytes.ts';
 import { FrameReader } from './frames.ts';
 import { killGroup } from './process-group.ts';
@@ -157,7 +157,7 @@ const smallHeap = ['--max-semi-space-size=1'];
 function launch(env: Readonly<Record<string, string>>): ChildProcess {
   // The service's NODE_OPTIONS, such as instrumentation, would only increase the spawner's memory.
   const { NODE_OPTIONS: _, ...rest } = env;
-  return spawn(process.execPath, [...smallHeap, ...nodeArgsFor(import.meta.url, './main')], {
+  return spawn(process.execPath, [...smallHeap, modulePath(import.meta.url, './main')], {
     env: rest,
     stdio: ['ignore', 'ignore', 'inherit', 'pipe'],
   });

@@ -71,7 +71,7 @@ export class Connection extends EventEmitter {
     const url = this.#settings.url.reveal();
     const parameters = parametersOf(url, env);
     const servers = [...serversOf(parameters).entries()];
-    const failures: Failure[] = [];
+    const failures: Error[] = [];
     for (const [index, server] of [...servers.slice(primary.index), ...servers.slice(0, primary.index)]) {
       try {
         const attempts = server.host.startsWith('/') ? [() => false as const] : tlsAttempts(url, env);

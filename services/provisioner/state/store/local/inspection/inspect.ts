@@ -5,7 +5,7 @@ import { createReadStream } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { finished } from 'node:stream/promises';
-import { nodeArgsFor } from '../../../../../../shared/process/node-args.ts';
+import { modulePath } from '../../../../../../shared/process/module-path.ts';
 import { tryToWrite } from '../disk.ts';
 import { type InspectionResult, readFailedExitCode } from './result.ts';
 
@@ -74,7 +74,7 @@ async function readsEmptyLog(folder: string, site: string, read: ReadLog): Promi
 function readInChildProcess(folder: string, site: string): Promise<InspectionResult | Crash> {
   return new Promise((resolve, reject) => {
     const { NODE_OPTIONS: _, ...env } = process.env;
-    const args = [...nodeArgsFor(import.meta.url, './main'), folder, site];
+    const args = [modulePath(import.meta.url, './main'), folder, site];
     const child = spawn(process.execPath, args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
     let stdout = '';
     let stderr = '';
