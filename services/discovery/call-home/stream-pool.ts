@@ -61,7 +61,7 @@ export class StreamPool<Member> {
   request(member: Member): boolean {
     if (this.has(member)) return true;
     const now = this.#clock.monotonic();
-    if (!this.#line.has(member)) this.#line.set(member, { since: now, dueAt: now });
+    this.#line.getOrInsert(member, { since: now, dueAt: now });
     this.#evictIdle();
     if (!this.#isTurnOf(member)) return false;
     this.#line.delete(member);

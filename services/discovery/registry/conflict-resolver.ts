@@ -219,20 +219,14 @@ export class ConflictResolver {
   }
 
   #contestOf(identity: Identity): Contest {
-    let contest = this.#contests.get(identity);
-    if (contest === undefined) {
-      const newcomers = new Newcomers();
-      contest = {
-        identity,
-        candidate: undefined,
-        state: 'IDLE',
-        notBefore: 0,
-        silentAt: undefined,
-        newcomers,
-      };
-      this.#contests.set(identity, contest);
-    }
-    return contest;
+    return this.#contests.getOrInsertComputed(identity, () => ({
+      identity,
+      candidate: undefined,
+      state: 'IDLE',
+      notBefore: 0,
+      silentAt: undefined,
+      newcomers: new Newcomers(),
+    }));
   }
 
   /** Removes contests that have been idle for two conflict intervals. */

@@ -84,9 +84,7 @@ export class Expiry<T extends Expiring> {
     if (item.bucket !== unscheduled && item.bucket <= bucket) return;
     this.cancel(item);
     item.bucket = bucket;
-    const items = this.#buckets.get(bucket);
-    if (items === undefined) this.#buckets.set(bucket, new Set([item]));
-    else items.add(item);
+    this.#buckets.getOrInsertComputed(bucket, () => new Set()).add(item);
   }
 
   #now(): number {

@@ -29,9 +29,8 @@ export class AbandonedHandshakes {
 
   add(failure: HandshakeFailure): void {
     if (this.#size >= maxPending) return;
-    const queue = this.#pending.get(failure.peerIp) ?? [];
+    const queue = this.#pending.getOrInsert(failure.peerIp, []);
     queue.push({ failure, dueAt: this.#clock.monotonic() + graceMs });
-    this.#pending.set(failure.peerIp, queue);
     this.#size++;
   }
 

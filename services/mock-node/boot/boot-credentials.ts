@@ -102,11 +102,9 @@ function credentialsOf(
   caPem: string | undefined,
 ): ServerCredentials {
   const { certificatePem, keyPem } = certificate;
-  const credentials =
-    byCa.get(caPem) ??
-    (caPem === undefined
+  return byCa.getOrInsertComputed(caPem, () =>
+    caPem === undefined
       ? fixedServerCredentials(certificatePem, keyPem)
-      : verifyingServerCredentials(certificatePem, keyPem, caPem));
-  byCa.set(caPem, credentials);
-  return credentials;
+      : verifyingServerCredentials(certificatePem, keyPem, caPem),
+  );
 }

@@ -69,12 +69,7 @@ export class Registries {
   }
 
   #clientOf(anchor: RegistryAnchor, credentials: () => ReturnType<typeof registryCredentials>): Client {
-    let client = this.#clients.get(anchor);
-    if (client === undefined) {
-      client = this.#newClient(credentials());
-      this.#clients.set(anchor, client);
-    }
-    return client;
+    return this.#clients.getOrInsertComputed(anchor, () => this.#newClient(credentials()));
   }
 
   #newClient(credentials: ReturnType<typeof registryCredentials>): Client {

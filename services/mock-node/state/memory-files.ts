@@ -35,9 +35,8 @@ export class MemoryFiles implements Files {
   async makeDirectory(path: string): Promise<void> {
     let folder = this.#root;
     for (const name of namesOf(path)) {
-      const entry = folder.get(name) ?? new Map();
+      const entry = folder.getOrInsertComputed(name, () => new Map());
       if (!(entry instanceof Map)) throw missing('folder', path);
-      folder.set(name, entry);
       folder = entry;
     }
   }

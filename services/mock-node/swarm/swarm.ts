@@ -29,8 +29,7 @@ export class Swarm {
   readonly #log: Logger;
   readonly #counts: Record<Phase, number>;
   readonly #ending = new AbortController();
-  readonly #allShutDown: Promise<void>;
-  #resolveAllShutDown: () => void = () => {};
+  readonly #allShutDown = Promise.withResolvers<void>();
   #started = false;
   #allConfigured = false;
 
@@ -38,9 +37,6 @@ export class Swarm {
     this.#clock = options.clock;
     this.#log = options.log;
     this.#counts = { STOPPED: options.count, DOWN: 0, PROVISIONING: 0, CONFIGURED: 0, STOPPING: 0 };
-    this.#allShutDown = new Promise((resolve) => {
-      this.#resolveAllShutDown = resolve;
-    });
     const onPhase = (from: Phase, to: Phase) => this.#onPhase(from, to);
     this.#nodes = Array.from({ length: options.count }, (_, index) => options.newNode(index, onPhase));
   }
@@ -62,7 +58,7 @@ export class Swarm {
 
   /** Resolves when every node has been stopped by a Shutdown call. */
   get allShutDown(): Promise<void> {
-    return this.#allShutDown;
+    return this.#allShutDown.promise;
   }
 
   /** Boots all nodes, spread evenly over `withinMs`. Resolves when all have booted, or the swarm ends. */
@@ -98,7 +94,7 @@ export class Swarm {
     if (this.#ending.signal.aborted) return;
     if (to === 'STOPPED' && this.#counts.STOPPED === length) {
       this.#log.info({ event: 'all_nodes_shut_down', nodes: length }, 'all nodes were shut down');
-      this.#resolveAllShutDown();
+      this.#allShutDown.resolve();
     }
     const allConfigured = this.#counts.CONFIGURED === length;
     if (allConfigured && !this.#allConfigured)

@@ -30,8 +30,7 @@ export function toFleetHealth(
   const nodes = HealthCounts.create();
   const byProfile = new Map<string, HealthCounts>();
   for (const cell of cells) {
-    const counts = byProfile.get(cell.profile) ?? HealthCounts.create();
-    byProfile.set(cell.profile, counts);
+    const counts = byProfile.getOrInsertComputed(cell.profile, () => HealthCounts.create());
     addCell(counts, cell);
     addCell(nodes, cell);
   }

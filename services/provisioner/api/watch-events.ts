@@ -105,11 +105,8 @@ export class EventWatches {
 
   #encode(item: WatchItem): Buffer {
     switch (item.kind) {
-      case 'EVENTS': {
-        const encoded = this.#encoded.get(item) ?? encodeBatch(this.#log.logId, item.events);
-        this.#encoded.set(item, encoded);
-        return encoded;
-      }
+      case 'EVENTS':
+        return this.#encoded.getOrInsertComputed(item, () => encodeBatch(this.#log.logId, item.events));
       case 'BOOKMARK':
         return encodeBookmark(item.position);
       case 'GAP':

@@ -29,10 +29,9 @@ export class EventCache {
 
   add(partition: number, event: NodeEvent): void {
     if (event.type === 'CONFLICT') return;
-    const entries = this.#partitions.get(partition) ?? new Map<Identity, Entry>();
-    this.#partitions.set(partition, entries);
+    const entries = this.#partitions.getOrInsertComputed(partition, () => new Map());
     const { identity, bootId } = event.node;
-    const entry = entries.get(identity) ?? { provisioned: undefined, latest: undefined, at: 0 };
+    const entry = entries.getOrInsert(identity, { provisioned: undefined, latest: undefined, at: 0 });
     if (event.type === 'PROVISIONED') {
       entry.provisioned = event;
       entry.latest = undefined;
@@ -40,7 +39,6 @@ export class EventCache {
       entry.latest = event;
     }
     entry.at = this.#clock.monotonic();
-    entries.set(identity, entry);
     if (entries.size <= maxNodesPerPartition) return;
     const [oldest = identity] = entries.keys();
     entries.delete(oldest);

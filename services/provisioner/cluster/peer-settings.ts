@@ -134,8 +134,10 @@ export class PeerSettings {
       if (!live.some(({ instance }) => instance === known)) this.#peers.delete(known);
     }
     for (const member of live) {
-      const peer = this.#peers.get(member.instance) ?? { dueAt: Number.NEGATIVE_INFINITY, differences: [] };
-      this.#peers.set(member.instance, peer);
+      const peer = this.#peers.getOrInsert(member.instance, {
+        dueAt: Number.NEGATIVE_INFINITY,
+        differences: [],
+      });
       if (clock.monotonic() >= peer.dueAt) void this.#compare(member, peer);
     }
   }

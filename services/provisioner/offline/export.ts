@@ -20,8 +20,8 @@ export async function exportFromDatabase(
   site: string,
   sink: SnapshotSink,
 ): Promise<string> {
-  const database = await Database.create(url, site);
-  await exportDatabase(database, sink).finally(() => database.close());
+  await using database = await Database.create(url, site);
+  await exportDatabase(database, sink);
   return database.address;
 }
 

@@ -90,7 +90,7 @@ async function readDatabase(
   url: NonNullable<RestoreTarget['url']>,
   site: string,
 ): Promise<Contents | undefined> {
-  const database = await Database.create(url, site);
+  await using database = await Database.create(url, site);
   const table = `${database.schema}.keyed`;
   try {
     const entries = await database.query(`select from ${table} limit 1`);
@@ -100,7 +100,5 @@ async function readDatabase(
   } catch (error) {
     if (error instanceof DatabaseError && error.code === undefinedTable) return undefined;
     throw error;
-  } finally {
-    await database.close();
   }
 }

@@ -81,14 +81,13 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   const { data_dir: dataDir, site } = config;
   const { clock, log } = context;
   const store = await openStore({ dataDir, site, clock, log });
-  const journals = Promise.all([
+  await using onFailure = new AsyncDisposableStack();
+  onFailure.defer(() => store.close());
+  const [records, keyed] = await Promise.all([
     openRecordJournal(dataDir, log),
     openKeyedJournal(dataDir, log, olderRolloutConverter(dataDir, store.logId)),
   ]);
-  const [records, keyed] = await journals.catch(async (error: unknown) => {
-    await store.close();
-    throw error;
-  });
+  onFailure.move();
   const events = new EventLog({ store, ...eventLogOptions(config, context) });
   const highWaterMark = new HighWaterMarkWriter(dataDir, events, clock, copyIdOf(logFolderOf(dataDir)));
   const pause = new PauseFile(dataDir);

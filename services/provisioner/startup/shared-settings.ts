@@ -109,11 +109,9 @@ function comparedTerms({ issuer, claims, names, identity }: JoinRuleSettings): u
 const listDigests = new WeakMap<RevocationList, string>();
 
 function digestList(list: RevocationList): string {
-  const digest =
-    listDigests.get(list) ??
+  return listDigests.getOrInsertComputed(list, () =>
     createHash('sha256')
       .update([...list].sort().join())
-      .digest('base64');
-  listDigests.set(list, digest);
-  return digest;
+      .digest('base64'),
+  );
 }

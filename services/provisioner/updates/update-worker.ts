@@ -151,13 +151,11 @@ export class UpdateWorker {
   }
 
   #sendingOf(runId: RunId): Sending {
-    const sending = this.#sending.get(runId) ?? {
+    return this.#sending.getOrInsertComputed(runId, () => ({
       withdrawn: new AbortController(),
       mayBeSent: false,
       isFinished: false,
-    };
-    this.#sending.set(runId, sending);
-    return sending;
+    }));
   }
 
   #progressOf(runId: RunId): RunProgress | undefined {
@@ -334,12 +332,11 @@ export class UpdateWorker {
 
   async #wait(ms: number): Promise<void> {
     if (!this.#wasWoken) {
-      let timer: Timer | undefined;
-      await new Promise<void>((resolve) => {
-        this.#wake = resolve;
-        timer = this.#options.clock.setTimer(ms, resolve);
-      });
-      timer?.cancel();
+      const { promise: woken, resolve } = Promise.withResolvers<void>();
+      this.#wake = resolve;
+      const timer = this.#options.clock.setTimer(ms, resolve);
+      await woken;
+      timer.cancel();
     }
     this.#wasWoken = false;
   }

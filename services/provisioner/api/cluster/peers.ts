@@ -156,12 +156,10 @@ export class Peers {
   }
 
   #peerOf({ instance, address }: Member) {
-    const peer = this.#peers.get(instance) ?? {
+    return this.#peers.getOrInsertComputed(instance, () => ({
       client: new PeerServiceClient(address, this.#options.credentials, channelOptions),
       calls: new Set<AbortController>(),
-    };
-    this.#peers.set(instance, peer);
-    return peer;
+    }));
   }
 
   #drop(instance: string): void {

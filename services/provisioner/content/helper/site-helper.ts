@@ -134,17 +134,10 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   }
 
   async dryRun(input: Buffer, signal: AbortSignal, expectedIdentity?: Identity): Promise<HelperDryRun> {
-    const unlock = await this.#dryRunLock.acquire(signal);
-    try {
-      const release = await this.#slots.acquire(signal);
-      try {
-        return await this.#executeDryRun(input, signal, expectedIdentity);
-      } finally {
-        release();
-      }
-    } finally {
-      unlock();
-    }
+    using permits = new DisposableStack();
+    permits.defer(await this.#dryRunLock.acquire(signal));
+    permits.defer(await this.#slots.acquire(signal));
+    return await this.#executeDryRun(input, signal, expectedIdentity);
   }
 
   /** Kills all running helpers and resolves when they have exited. */

@@ -26,8 +26,7 @@ export class CaseVariants {
   /** Finds a cell of `column` that differs from some cell of `other` only in case. */
   ofColumn(column: string, other: string): number | undefined {
     const key = JSON.stringify([column, other]);
-    if (!this.#betweenColumns.has(key)) this.#betweenColumns.set(key, this.#search(column, other));
-    return this.#betweenColumns.get(key);
+    return this.#betweenColumns.getOrInsertComputed(key, () => this.#search(column, other));
   }
 
   #search(column: string, other: string): number | undefined {
@@ -47,9 +46,8 @@ export class CaseVariants {
     const at = this.#table?.columns.indexOf(column) ?? -1;
     for (const { line, cells } of this.#table?.rows.values() ?? []) {
       const cell = cells[at] ?? '';
-      const spellings = index.get(cell.toLowerCase()) ?? new Map<string, number>();
+      const spellings = index.getOrInsertComputed(cell.toLowerCase(), () => new Map());
       if (!spellings.has(cell)) spellings.set(cell, line);
-      index.set(cell.toLowerCase(), spellings);
     }
     this.#indexes.set(column, index);
     return index;

@@ -286,9 +286,7 @@ class Compiler {
     const bytes = await files.read(name, 'source').catch(fail);
     if (encoding === 'utf8' && !isUtf8(bytes)) fail(new ProfileError(`${name} is not valid UTF-8`));
     const key = `${encoding} ${name}`;
-    const compiled = sources.get(key) ?? new Source(bytes, encoding);
-    sources.set(key, compiled);
-    return compiled;
+    return sources.getOrInsertComputed(key, () => new Source(bytes, encoding));
   }
 
   #template(

@@ -144,8 +144,7 @@ function decode(name: string, bytes: Buffer, warn: (warning: string) => void): s
     throw new ProfileError(`${name}, line ${line}: the text is damaged or mixes encodings; save it as UTF-8`);
   }
   warn(`${name} is not UTF-8, and is read as Windows-1252`);
-  // Without `stream`, some Node.js releases decode this as Latin-1.
-  return new TextDecoder('windows-1252').decode(bytes, { stream: true });
+  return new TextDecoder('windows-1252').decode(bytes);
 }
 
 /** Replaces each run of CRs, and an LF after it, with one LF. `replaceAll` exhausts the heap on millions of matches. */

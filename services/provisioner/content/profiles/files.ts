@@ -185,17 +185,15 @@ export class ProfileFiles {
   /** Reads UTF-8 or UTF-16, and converts line endings to LF. @throws ProfileError */
   async readText(name: string, kind: FileKind): Promise<string> {
     const bytes = await this.read(name, kind);
-    const text = this.#texts.get(bytes) ?? decodeProfileText(name, bytes, kind);
-    this.#texts.set(bytes, text);
-    return text;
+    return this.#texts.getOrInsertComputed(bytes, () => decodeProfileText(name, bytes, kind));
   }
 
   /** Returns a digest of one file. @throws ProfileError */
   async digestOf(name: string, kind: FileKind): Promise<string> {
     const bytes = await this.read(name, kind);
-    const digest = this.#digests.get(bytes) ?? createHash('sha256').update(bytes).digest('base64url');
-    this.#digests.set(bytes, digest);
-    return digest;
+    return this.#digests.getOrInsertComputed(bytes, () =>
+      createHash('sha256').update(bytes).digest('base64url'),
+    );
   }
 
   /** Frees the content. The versions remain. */

@@ -58,9 +58,7 @@ export class ProfileDigests {
 
 function digestOfSecret(value: SecretValue | undefined): string | undefined {
   if (!(value instanceof Secret)) return value?.problem;
-  const digest = secretDigests.get(value) ?? digestOf(value.reveal());
-  secretDigests.set(value, digest);
-  return digest;
+  return secretDigests.getOrInsertComputed(value, () => digestOf(value.reveal()));
 }
 
 function digestOf(value: unknown): string {

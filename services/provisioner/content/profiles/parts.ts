@@ -66,8 +66,7 @@ export function mergeParts(
     const inherited = new Map<string, Entry>();
     for (const entry of names.flatMap((name) => entriesOf(parts[name] ?? {}, key, ['parts', name]))) {
       if (overridden.has(entry.id)) continue;
-      const first = inherited.get(entry.id) ?? entry;
-      inherited.set(entry.id, first);
+      const first = inherited.getOrInsert(entry.id, entry);
       if (isDeepStrictEqual(first.value, entry.value)) continue;
       const subject = entry.id === '' ? key : `${entry.id} in ${key}`;
       const [one, other] = [first, entry].map(({ origin }) => `${origin[1]} (${locate(origin)})`);

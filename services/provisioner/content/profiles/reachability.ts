@@ -43,11 +43,10 @@ export function shadowingProfiles({ profiles, data }: ProfileSet): string[][] {
   const rowResults = new Map<readonly Glob[], boolean>();
   const coversRows = (globs: readonly Glob[]) => {
     const isPattern = globs.some(({ text, prefix }) => text !== prefix);
-    const result =
-      rowResults.get(globs) ??
-      (isPattern && identities.length > 0 && identities.every((each) => covers(globs, each)));
-    rowResults.set(globs, result);
-    return result;
+    return rowResults.getOrInsertComputed(
+      globs,
+      () => isPattern && identities.length > 0 && identities.every((each) => covers(globs, each)),
+    );
   };
   const takes = (earlier: Conditions, later: Conditions) => {
     for (const [key, globs] of earlier) {

@@ -62,16 +62,14 @@ function computeDigest(table: DataTable, lookup: string): string {
 }
 
 function sharedRowsOf(table: DataTable): SharedRows {
-  const shared = sharedRows.get(table) ?? {
+  return sharedRows.getOrInsertComputed(table, () => ({
     byUse: {},
     cache: new ListCache(),
     digests: new LRUCache({
       maxSize: maxCachedCharacters,
       sizeCalculation: (digest, lookup) => digest.length + lookup.length,
     }),
-  };
-  sharedRows.set(table, shared);
-  return shared;
+  }));
 }
 
 function typedRows(table: DataTable, use: Use): object[] {
@@ -87,8 +85,7 @@ export function typedRow(
   emptyNumbers = new Map<string, EmptyNumber>(),
 ): object {
   const emptyNumber = (column: string) => {
-    const value = emptyNumbers.get(column) ?? new EmptyNumber(column, table?.name ?? '');
-    emptyNumbers.set(column, value);
+    const value = emptyNumbers.getOrInsertComputed(column, () => new EmptyNumber(column, table?.name ?? ''));
     return value.at(table?.rows.get(row?.identity as Identity)?.line ?? 0);
   };
   return Object.fromEntries(

@@ -53,8 +53,7 @@ export class TemplateLoader {
 
   /** @throws ProfileError for a syntax error, or for a variable that no node of the profile can have */
   load(text: string, use: Use, locate: Locate, profile: ProfileSettings): Template {
-    const entry = this.#entries.get(text) ?? parse(text);
-    this.#entries.set(text, entry);
+    const entry = this.#entries.getOrInsertComputed(text, () => parse(text));
     if ('message' in entry) throw located(entry, locate);
     for (const reference of entry.parsed?.references ?? []) {
       const problem = this.#problemOf(reference, profile);
@@ -77,8 +76,7 @@ export class TemplateLoader {
     );
     const typeOfColumn = (column: string) =>
       this.#table?.columns.includes(column) ? (this.#table.types.get(column) ?? 'untyped') : undefined;
-    const found =
-      findings.get(types) ??
+    return findings.getOrInsertComputed(types, () =>
       [
         ...ignored,
         ...lintTemplate(parsed.nodes, {
@@ -87,9 +85,8 @@ export class TemplateLoader {
           hasNumbers: this.#hasNumbers,
           caseVariants: this.#caseVariants,
         }),
-      ].slice(0, maxWarningsOfTemplate);
-    findings.set(types, found);
-    return found;
+      ].slice(0, maxWarningsOfTemplate),
+    );
   }
 
   /** Judges a column by its first row. */

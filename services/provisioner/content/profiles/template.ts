@@ -197,8 +197,7 @@ const conversions = new WeakMap<object, Partial<Record<Use, unknown>>>();
 
 /** Converts a shared value once for all nodes. Liquid cannot change it. */
 function cached(source: object, use: Use, convert: () => unknown): unknown {
-  const byUse = conversions.get(source) ?? {};
-  conversions.set(source, byUse);
+  const byUse = conversions.getOrInsert(source, {});
   byUse[use] ??= convert();
   return byUse[use];
 }

@@ -124,10 +124,10 @@ export class Queue<T> {
   }
 
   #source(name: string): Source<T> {
-    const known = this.#sources.get(name);
-    if (known !== undefined) return known;
-    const source: Source<T> = { name, entries: new LinkedList(), rotationNode: this.#rotation.push(name) };
-    this.#sources.set(name, source);
-    return source;
+    return this.#sources.getOrInsertComputed(name, () => ({
+      name,
+      entries: new LinkedList(),
+      rotationNode: this.#rotation.push(name),
+    }));
   }
 }

@@ -25,14 +25,12 @@ export async function unlessCancelled<T>(
   { cancellation }: Pick<RunContext, 'cancellation'>,
   work: Promise<T>,
 ): Promise<T | undefined> {
-  let off = () => {};
-  const cancelled = new Promise<undefined>((resolve) => {
-    const check = () => {
-      if (cancellation.end !== undefined) resolve(undefined);
-    };
-    off = cancellation.onChange(check);
-    check();
-  });
+  const { promise: cancelled, resolve } = Promise.withResolvers<undefined>();
+  const check = () => {
+    if (cancellation.end !== undefined) resolve(undefined);
+  };
+  const off = cancellation.onChange(check);
+  check();
   try {
     return await Promise.race([cancelled, work]);
   } finally {

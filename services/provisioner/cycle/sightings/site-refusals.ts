@@ -77,10 +77,10 @@ export class SiteRefusals {
 
   async #fetch(address: string, discovery: string, query: RefusalQuery): Promise<RefusalList> {
     if (this.#options.fetch !== undefined) return await this.#options.fetch(query);
-    const client =
-      this.#clients.get(address) ??
-      new RefusalServiceClient(address, this.#options.credentials, instanceChannelOptions(discovery));
-    this.#clients.set(address, client);
+    const client = this.#clients.getOrInsertComputed(
+      address,
+      () => new RefusalServiceClient(address, this.#options.credentials, instanceChannelOptions(discovery)),
+    );
     try {
       const response = await callUnary(client.listRefusals.bind(client), query, { timeoutMs });
       return fromWireRefusals(response, `discovery ${address}`);

@@ -53,8 +53,7 @@ class LogRateLimiter {
   /** Counts one occurrence. Returns the total, or undefined if a line was logged within the last minute. */
   add(discovery: string): number | undefined {
     const now = this.#clock.monotonic();
-    const seen = this.#services.get(discovery) ?? { loggedAt: Number.NEGATIVE_INFINITY, count: 0 };
-    this.#services.set(discovery, seen);
+    const seen = this.#services.getOrInsert(discovery, { loggedAt: Number.NEGATIVE_INFINITY, count: 0 });
     seen.count += 1;
     if (now - seen.loggedAt < logIntervalMs) return undefined;
     seen.loggedAt = now;

@@ -125,9 +125,9 @@ export class KeyRefusals {
       const name = refusal.identity as Identity;
       const binding = bindings.get(name);
       if (!bindings.holds(name) || (binding !== undefined && isSettled(refusal, binding))) continue;
-      const machines = byName.get(name) ?? new Map<string, Refusal>();
+      const machines = byName.getOrInsertComputed(name, () => new Map());
       const machine = refusal.nodeKey ?? refusal.source;
-      byName.set(name, machines.set(machine, machines.get(machine) ?? refusal));
+      machines.getOrInsert(machine, refusal);
     }
     const machines = [...byName].flatMap(([name, claimants]) =>
       [...claimants.values()].map((refusal) => {

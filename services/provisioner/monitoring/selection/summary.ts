@@ -50,9 +50,8 @@ export function summarise(records: Iterable<NodeRecord>, diagnose: Diagnose, now
     const { identity, state, reason, profile = '', credentialExpiresAt } = record;
     const { health, findings } = diagnose(record);
     const key = `${state} ${reason} ${health} ${profile}`;
-    const cell = cells.get(key);
-    if (cell === undefined) cells.set(key, { state, reason, profile, health, count: 1 });
-    else cell.count += 1;
+    const cell = cells.getOrInsert(key, { state, reason, profile, health, count: 0 });
+    cell.count += 1;
     for (const [index, first] of findings.entries()) {
       // Findings with the same code are adjacent, and their node counts once.
       if (first.code === findings[index - 1]?.code) continue;

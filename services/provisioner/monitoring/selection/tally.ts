@@ -32,11 +32,7 @@ export function tally(records: readonly NodeRecord[], diagnose: Diagnose, now: n
     if (findings.length === 0) return diagnosis;
     if (!findings.some(({ code }) => code === 'NOT_CHECKING_IN')) add(drift, driftOf(findings), 1);
     if (state !== 'CONFIRMED') return diagnosis;
-    for (const reason of problemReasons(findings)) {
-      const identities = problems.get(reason) ?? [];
-      identities.push(identity);
-      problems.set(reason, identities);
-    }
+    for (const reason of problemReasons(findings)) problems.getOrInsert(reason, []).push(identity);
     return diagnosis;
   };
   const summary = summarise(records, diagnoseAndCount, now);

@@ -75,9 +75,8 @@ export class RunCounters implements EventSink {
 
   #finished(outcome: OutcomeKind, reason: string): void {
     const key = `${outcome} ${reason}`;
-    const counted = this.#outcomes.get(key) ?? { outcome, reason, count: 0 };
+    const counted = this.#outcomes.getOrInsert(key, { outcome, reason, count: 0 });
     counted.count += 1;
-    this.#outcomes.set(key, counted);
     this.#rates.count('runs');
     if (outcome === 'PROVISIONED') this.#rates.count('provisioned');
     if (outcome === 'FAILED' || outcome === 'UPGRADE_FAILED') this.#rates.count('failed');

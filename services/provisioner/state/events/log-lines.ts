@@ -41,11 +41,6 @@ function logValue(value: unknown): unknown {
 /** Returns a memoised camelCase to snake_case converter. The cache is bounded by the event types' property names. */
 function logNames(): (key: string) => string {
   const names = new Map<string, string>();
-  return (key) => {
-    const known = names.get(key);
-    if (known !== undefined) return known;
-    const name = key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
-    names.set(key, name);
-    return name;
-  };
+  return (key) =>
+    names.getOrInsertComputed(key, () => key.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`));
 }

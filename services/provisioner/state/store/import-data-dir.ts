@@ -42,8 +42,8 @@ export async function importDataDir(
         batches: batchesOf(dataDir, log, journals, progress),
         head: () => ({ removed, last, pause, positions: journals.positions }),
       };
-      const database = await openDatabase(url, site);
-      const counts = await importInto(database, source).finally(() => database.close());
+      await using database = await openDatabase(url, site);
+      const counts = await importInto(database, source);
       const paused = pause !== undefined;
       return {
         ...counts,

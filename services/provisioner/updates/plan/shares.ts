@@ -59,9 +59,7 @@ export async function planByOwner(records: readonly NodeRecord[], division: Divi
   const groups = new Map<string | undefined, NodeRecord[]>();
   for (const record of records) {
     const owner = division.peers?.ownerOf(record.identity);
-    const group = groups.get(owner) ?? [];
-    group.push(record);
-    groups.set(owner, group);
+    groups.getOrInsert(owner, []).push(record);
   }
   const shares = await Promise.all([...groups].map(([owner, group]) => planGroup(owner, group, division)));
   const { revision } = shares[0] ?? division;

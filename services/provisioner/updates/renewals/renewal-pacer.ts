@@ -68,8 +68,6 @@ export class RenewalPacer {
   }
 
   #bucket(key: string | number, burst: number): TokenBucket {
-    const bucket = this.#inFleet.get(key) ?? new TokenBucket(burst);
-    this.#inFleet.set(key, bucket);
-    return bucket;
+    return this.#inFleet.getOrInsertComputed(key, () => new TokenBucket(burst));
   }
 }

@@ -63,9 +63,7 @@ export class ListCache {
   }
 
   #entryOf(list: List): Entry {
-    const entry = this.#entries.get(list) ?? { results: new Map(), indexes: new Map() };
-    this.#entries.set(list, entry);
-    return entry;
+    return this.#entries.getOrInsertComputed(list, () => ({ results: new Map(), indexes: new Map() }));
   }
 
   #reserve(size: number): void {

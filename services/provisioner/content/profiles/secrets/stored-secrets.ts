@@ -28,10 +28,8 @@ export class StoredSecrets {
     this.version = version;
     this.values = values;
     this.keyFit = KeyFit.of(values);
-    for (const value of values) {
-      const byNode = this.#index.get(value.name) ?? new Map();
-      this.#index.set(value.name, byNode.set(value.node, value));
-    }
+    for (const value of values)
+      this.#index.getOrInsertComputed(value.name, () => new Map()).set(value.node, value);
     for (const name of this.#index.keys()) this.#listed.set(name, combine(name, this.valuesOf(name)));
   }
 

@@ -37,46 +37,42 @@ const maxMissingPages = 1_024n;
  */
 export async function checkFile(folder: string): Promise<FileCheck> {
   const path = join(folder, fileName);
-  const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
+  await using file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
     if (error.code === 'ENOENT') return undefined;
     throw error;
   });
   if (file === undefined) return { kind: 'NEW' };
-  try {
-    const { size } = await file.stat();
-    if (size === 0) return { kind: 'NEW' };
-    const pageAt = async (position: number) => {
-      const page = Buffer.alloc(metaOffsets.end);
-      await file.read(page, 0, page.length, position);
-      return page;
-    };
-    const one = await pageAt(0);
-    if (!isMetaPage(one)) return damaged('data.mdb is not an LMDB file of a supported version');
-    const pageSize = one.readUInt32LE(metaOffsets.pageSize);
-    if (pageSize < metaOffsets.end) return damaged('the page size in data.mdb is damaged');
-    const other = await pageAt(pageSize);
-    if (!isMetaPage(other)) return damaged('the second meta page of data.mdb is damaged');
-    const meta = newerOf(one, other);
-    if (meta.readUInt32LE(metaOffsets.pageSize) !== pageSize) {
-      return damaged('the meta pages of data.mdb have different page sizes');
-    }
-    const pages = 1n + meta.readBigUInt64LE(metaOffsets.lastPage);
-    const present = BigInt(Math.floor(size / pageSize));
-    if (pages > present + maxMissingPages) {
-      return damaged(`the header of data.mdb declares ${pages} pages, but the file has ${present}`);
-    }
-    // The inspection does not read the free list, but the first write does.
-    const freeListRoot = meta.readBigUInt64LE(metaOffsets.freeListRoot);
-    if (freeListRoot !== noPage && (freeListRoot >= pages || freeListRoot >= present)) {
-      return damaged('the free list of data.mdb is outside the file');
-    }
-    if (meta.readUInt16LE(metaOffsets.freeListFlags) & duplicateKeysFlag) {
-      return damaged('the free list of data.mdb has invalid flags');
-    }
-    return { kind: 'USABLE', usedBytes: Number(pages) * pageSize };
-  } finally {
-    await file.close();
+  const { size } = await file.stat();
+  if (size === 0) return { kind: 'NEW' };
+  const pageAt = async (position: number) => {
+    const page = Buffer.alloc(metaOffsets.end);
+    await file.read(page, 0, page.length, position);
+    return page;
+  };
+  const one = await pageAt(0);
+  if (!isMetaPage(one)) return damaged('data.mdb is not an LMDB file of a supported version');
+  const pageSize = one.readUInt32LE(metaOffsets.pageSize);
+  if (pageSize < metaOffsets.end) return damaged('the page size in data.mdb is damaged');
+  const other = await pageAt(pageSize);
+  if (!isMetaPage(other)) return damaged('the second meta page of data.mdb is damaged');
+  const meta = newerOf(one, other);
+  if (meta.readUInt32LE(metaOffsets.pageSize) !== pageSize) {
+    return damaged('the meta pages of data.mdb have different page sizes');
   }
+  const pages = 1n + meta.readBigUInt64LE(metaOffsets.lastPage);
+  const present = BigInt(Math.floor(size / pageSize));
+  if (pages > present + maxMissingPages) {
+    return damaged(`the header of data.mdb declares ${pages} pages, but the file has ${present}`);
+  }
+  // The inspection does not read the free list, but the first write does.
+  const freeListRoot = meta.readBigUInt64LE(metaOffsets.freeListRoot);
+  if (freeListRoot !== noPage && (freeListRoot >= pages || freeListRoot >= present)) {
+    return damaged('the free list of data.mdb is outside the file');
+  }
+  if (meta.readUInt16LE(metaOffsets.freeListFlags) & duplicateKeysFlag) {
+    return damaged('the free list of data.mdb has invalid flags');
+  }
+  return { kind: 'USABLE', usedBytes: Number(pages) * pageSize };
 }
 
 /**

@@ -97,8 +97,7 @@ export class MemoryKeyedStore implements KeyedStore<string> {
     if (counter?.used === 0) this.#counters.delete(counter.key);
     else if (counter !== undefined) this.#counters.set(counter.key, counter.used);
     if (entry === undefined) return undefined;
-    const rows = this.#spaces.get(entry.space) ?? new BTree<string, KeyedRow>();
-    this.#spaces.set(entry.space, rows);
+    const rows = this.#spaces.getOrInsertComputed(entry.space, () => new BTree<string, KeyedRow>());
     const key = sortKey(entry.key);
     const previous = rows.get(key);
     if ('value' in entry) rows.set(key, entry);

@@ -63,9 +63,8 @@ export class MemoryRecordStore implements NodeRecordStore {
       if (!matches(record)) continue;
       const { state, reason } = record;
       const key = reason === '' ? state : `${state} ${reason}`;
-      const entry = counts.get(key);
-      if (entry === undefined) counts.set(key, { state, reason, count: 1 });
-      else entry.count += 1;
+      const entry = counts.getOrInsert(key, { state, reason, count: 0 });
+      entry.count += 1;
     }
     return [...counts.values()];
   }

@@ -43,10 +43,10 @@ export async function inBulkTransaction<T>(
   work: (transaction: Queryable) => Promise<T>,
   signal?: AbortSignal,
 ): Promise<T> {
-  const pool = await database.separatePool(bulkLimits);
-  return pool
-    .transaction((transaction) => work(signal === undefined ? transaction : abortable(transaction, signal)))
-    .finally(() => pool.close());
+  await using pool = await database.separatePool(bulkLimits);
+  return await pool.transaction((transaction) =>
+    work(signal === undefined ? transaction : abortable(transaction, signal)),
+  );
 }
 
 function abortable({ schema, query }: Queryable, signal: AbortSignal): Queryable {

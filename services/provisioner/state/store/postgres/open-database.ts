@@ -30,7 +30,7 @@ export async function openDatabase(
   options: SchemaOptions = { excludeReleased: false },
 ): Promise<Database> {
   const database = await Database.create(url, site);
-  const migrator = await database.separatePool(migrationLimits);
+  await using migrator = await database.separatePool(migrationLimits);
   try {
     await checkServer(database);
     await migrator.transaction((transaction) => migrate(transaction, options));
@@ -38,8 +38,6 @@ export async function openDatabase(
   } catch (error) {
     await database.close();
     throw error instanceof DatabaseError ? toStartError(error) : error;
-  } finally {
-    await migrator.close();
   }
 }
 

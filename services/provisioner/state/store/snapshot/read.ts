@@ -111,19 +111,15 @@ export class SnapshotFile {
   /** Damage can show after any batch, so the caller must commit nothing before the end. @throws StartError */
   async *read(report?: ReportBytes): AsyncGenerator<StoreBatch> {
     this.#parser = new SnapshotParser();
-    const file = await open(this.#path);
-    try {
-      const { size } = await file.stat();
-      let done = 0;
-      for await (const chunk of readRange(file, 0, size)) {
-        yield this.#parser.push(chunk);
-        done += chunk.length;
-        report?.(done, size);
-      }
-      this.#parser.finish();
-    } finally {
-      await file.close();
+    await using file = await open(this.#path);
+    const { size } = await file.stat();
+    let done = 0;
+    for await (const chunk of readRange(file, 0, size)) {
+      yield this.#parser.push(chunk);
+      done += chunk.length;
+      report?.(done, size);
     }
+    this.#parser.finish();
   }
 
   /** @throws StartError */
