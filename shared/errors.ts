@@ -2,7 +2,7 @@
 
 /** Also accepts an error of another realm. Under Jest, the errors of Node.js are not instances of the test's `Error`. */
 export function isError(value: unknown): value is Error {
-  return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
+  return value instanceof Error || Error.isError(value);
 }
 
 function isAggregateError(error: Error): error is AggregateError {

@@ -138,8 +138,6 @@ class FileGuard {
   #privateFilesAround(real: string): PrivateFiles | undefined {
     const site = enclosingSite(dirname(real));
     if (site === undefined) return undefined;
-    const privateFiles = this.#privateFiles.get(site) ?? new PrivateFiles(site);
-    this.#privateFiles.set(site, privateFiles);
-    return privateFiles;
+    return this.#privateFiles.getOrInsertComputed(site, () => new PrivateFiles(site));
   }
 }

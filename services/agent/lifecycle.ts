@@ -109,10 +109,7 @@ export class Lifecycle {
   async #runBoot(): Promise<BootEnd> {
     const { signal, credentialsFor, boot: options } = this.#options;
     const { clock, log } = options;
-    let end: (cause: BootEnd) => void = () => {};
-    const ended = new Promise<BootEnd>((resolve) => {
-      end = resolve;
-    });
+    const { promise: ended, resolve: end } = Promise.withResolvers<BootEnd>();
     this.#isEnding = false;
     const reportStop = () => {
       if (!this.#isEnding) boot.reporter?.announceStop();

@@ -71,9 +71,8 @@ function byRemedy(problems: readonly SiteProblem[]): ServiceCause[] {
   const causes = new Map<string, ServiceCause>();
   for (const problem of problems) {
     const key = problem.kind + problem.advice;
-    const cause = causes.get(key) ?? { code: problem.kind, problems: [], faults: [] };
+    const cause = causes.getOrInsert(key, { code: problem.kind, problems: [], faults: [] });
     cause.problems.push(problem);
-    causes.set(key, cause);
   }
   return [...causes.values()];
 }

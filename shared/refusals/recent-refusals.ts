@@ -87,10 +87,10 @@ export class RecentRefusals {
 
   /** The reason must come from a fixed set. */
   record({ reason, identity, source, message, nodeKey, hasValidToken, token }: RefusedNode): void {
-    const nodes =
-      this.#byReason.get(reason) ??
-      new TtlCache<string, Refusal>(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs });
-    this.#byReason.set(reason, nodes);
+    const nodes = this.#byReason.getOrInsertComputed(
+      reason,
+      () => new TtlCache(this.#clock, { maxEntries: maxNodesPerReason, ttlMs: retentionMs }),
+    );
     const key = `${identity} ${nodeKey ?? source}`;
     // The advice for the machine's earlier refusals is to approve it.
     if (reason === 'TOKEN_REVOKED') for (const each of pendingReasons) this.#byReason.get(each)?.delete(key);

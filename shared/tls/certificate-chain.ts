@@ -20,9 +20,9 @@ export function certificatePaths(certificate: X509Certificate, candidates: Path)
   const issuersOf = new Map<X509Certificate, Path>();
   const extend = (below: Path, last: X509Certificate) => {
     const path = [...below, last];
-    const issuers =
-      issuersOf.get(last) ?? (isSelfSigned(last) ? [] : candidates.filter((each) => hasIssued(each, last)));
-    issuersOf.set(last, issuers);
+    const issuers = issuersOf.getOrInsertComputed(last, () =>
+      isSelfSigned(last) ? [] : candidates.filter((each) => hasIssued(each, last)),
+    );
     const unvisited = issuers.filter((issuer) => !path.some((each) => isCopy(each, issuer)));
     if (unvisited.length === 0) paths.push(path);
     for (const issuer of unvisited) if (paths.length < maxPaths) extend(path, issuer);

@@ -1,13 +1,7 @@
 // Performs a client TLS handshake with a timeout, and reads the peer's certificates.
 
 import type { Socket } from 'node:net';
-import {
-  type ConnectionOptions,
-  connect,
-  type DetailedPeerCertificate,
-  type PeerCertificate,
-  type TLSSocket,
-} from 'node:tls';
+import { type ConnectionOptions, connect, type DetailedPeerCertificate, type TLSSocket } from 'node:tls';
 import type { Clock } from '../async/clock.ts';
 import { isError } from '../errors.ts';
 
@@ -63,26 +57,13 @@ export function clientHandshake(
 }
 
 /**
- * Returns the DER of the peer's certificate, about ten times faster than {@link peerCertificate}. Use it only
- * if no other code reads the certificate: on Node.js 20, getPeerX509Certificate() removes it from the socket.
- *
- * @throws Error if the peer presented no certificate
- */
-export function takePeerCertificate(socket: TLSSocket): Buffer {
-  return requireCertificate(socket.getPeerX509Certificate()?.raw);
-}
-
-/**
  * Returns the DER of the peer's certificate.
  *
  * @throws Error if the peer presented no certificate
  */
 export function peerCertificate(socket: TLSSocket): Buffer {
-  const certificate: Partial<PeerCertificate> | null = socket.getPeerCertificate();
-  return requireCertificate(certificate?.raw);
-}
-
-function requireCertificate(der: Buffer | undefined): Buffer {
+  // About ten times faster than getPeerCertificate().
+  const der = socket.getPeerX509Certificate()?.raw;
   if (der === undefined) throw new Error('the peer presented no certificate');
   return der;
 }

@@ -5,12 +5,6 @@ import { TrustError } from './trust-error.ts';
 
 type Curve = 'ed25519' | 'x25519';
 
-/** The curves' names in JWK (RFC 8037). */
-const jwkName: Readonly<Record<Curve, string>> = { ed25519: 'Ed25519', x25519: 'X25519' };
-
-/** The DER bytes that precede a 32-byte seed (RFC 8410). */
-const seedPrefix = Buffer.from('302e020100300506032b657004220420', 'hex');
-
 /**
  * @throws TrustError MALFORMED if the key is not 32 bytes long, or is a weak ed25519 key that allows forgery
  */
@@ -20,9 +14,7 @@ export function publicKeyFromRaw(curve: Curve, raw: Uint8Array): KeyObject {
   if (curve === 'ed25519' && isWeak(raw)) {
     throw new TrustError('MALFORMED', 'the ed25519 key is a point of low order or is not canonical');
   }
-  // Importing a JWK is ten times faster than importing DER, and this runs for every node.
-  const x = Buffer.from(raw).toString('base64url');
-  return createPublicKey({ key: { kty: 'OKP', crv: jwkName[curve], x }, format: 'jwk' });
+  return createPublicKey({ key: raw, format: 'raw-public', asymmetricKeyType: curve });
 }
 
 /** @throws TrustError MALFORMED if the seed is not 32 bytes long */
@@ -30,18 +22,18 @@ export function ed25519KeyFromSeed(seed: Uint8Array): KeyObject {
   if (seed.length !== 32) {
     throw new TrustError('MALFORMED', `an ed25519 seed must have 32 bytes, not ${seed.length}`);
   }
-  return createPrivateKey({ key: Buffer.concat([seedPrefix, seed]), format: 'der', type: 'pkcs8' });
+  return createPrivateKey({ key: seed, format: 'raw-private', asymmetricKeyType: 'ed25519' });
 }
 
 /** Returns the raw 32-byte public key of an ed25519 or x25519 key, which may be public or private. */
 export function rawPublicKey(key: KeyObject): Buffer {
   const publicKey = key.type === 'private' ? createPublicKey(key) : key;
-  return publicKey.export({ format: 'der', type: 'spki' }).subarray(-32);
+  return publicKey.export({ format: 'raw-public' });
 }
 
 /** Returns the 32-byte seed of an ed25519 private key. */
 export function rawSeed(privateKey: KeyObject): Buffer {
-  return privateKey.export({ format: 'der', type: 'pkcs8' }).subarray(-32);
+  return privateKey.export({ format: 'raw-private' });
 }
 
 const prime = 2n ** 255n - 19n;

@@ -170,7 +170,7 @@ export class RevokedTokens extends FilePoller {
   }
 
   #add(entries: RevocationList, at: number): void {
-    for (const entry of entries) if (!this.#listedAt.has(entry)) this.#listedAt.set(entry, at);
+    for (const entry of entries) this.#listedAt.getOrInsert(entry, at);
     this.#entries = new Set(this.#listedAt.keys());
   }
 

@@ -118,8 +118,7 @@ async function baselinesOf(connection: Connection<unknown>, names: readonly stri
     for await (const page of recordPages({ ...connection, client: FleetServiceService }, filter))
       for (const { identity, revision = '' } of page) {
         const id = withoutSecrets(revision);
-        if (!baselines.has(id)) baselines.set(id, []);
-        baselines.get(id)?.push(identity);
+        baselines.getOrInsert(id, []).push(identity);
       }
   return baselines;
 }

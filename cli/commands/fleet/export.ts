@@ -59,11 +59,7 @@ export function sanitize(name: string): string {
 /** Groups the items, in the order of the keys. */
 export function groupBy<T>(items: Iterable<T>, keyOf: (item: T) => string): Map<string, T[]> {
   const groups = new Map<string, T[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (!groups.has(key)) groups.set(key, []);
-    groups.get(key)?.push(item);
-  }
+  for (const item of items) groups.getOrInsert(keyOf(item), []).push(item);
   return new Map([...groups].sort(([one], [other]) => (one < other ? -1 : 1)));
 }
 

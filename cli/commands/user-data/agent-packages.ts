@@ -104,10 +104,9 @@ function withoutRepeats(listed: readonly ListedPackage[], source: URL | string):
   const byFile = new Map<string, ListedPackage>();
   for (const each of listed) {
     const file = posix.basename(each.path);
-    const first = byFile.get(file) ?? each;
+    const first = byFile.getOrInsert(file, each);
     if (first.sha256 !== each.sha256)
       throw unusable(source, `it lists ${file} with different checksums; remove the outdated line`);
-    byFile.set(file, first);
   }
   return [...byFile.values()];
 }

@@ -66,8 +66,7 @@ export async function compareNodes(
   for await (const input of inputs) {
     if (performance.now() >= endsAt) throw new DiffLimitError(formatDuration(limits.ms));
     if ('missingReason' in input) {
-      if (!skipped.has(input.missingReason)) skipped.set(input.missingReason, []);
-      skipped.get(input.missingReason)?.push(input.identity);
+      skipped.getOrInsert(input.missingReason, []).push(input.identity);
       continue;
     }
     const change = compareNode(input.oldSet ?? oldSet, newSet, input);

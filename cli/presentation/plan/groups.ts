@@ -55,8 +55,7 @@ export function planFindings(nodes: readonly NodePlan[]): PlanFinding[] {
   const groups = new Map<string, PlanFinding>();
   for (const { identity, findings } of nodes) {
     for (const first of findings.filter(({ severity }) => severity !== 'INFO')) {
-      const group = groups.get(first.code) ?? { first, identities: [] };
-      groups.set(first.code, group);
+      const group = groups.getOrInsert(first.code, { first, identities: [] });
       if (group.identities.at(-1) !== identity) group.identities.push(identity);
     }
   }
@@ -141,7 +140,7 @@ export function pathChanges({
 function resetsByPath(resets: readonly AttributeReset[]): Map<string, string[]> {
   const byPath = new Map<string, string[]>();
   for (const { path, attribute, value } of resets)
-    byPath.set(path, [...(byPath.get(path) ?? []), `${attribute} returns to ${value || 'the default'}`]);
+    byPath.getOrInsert(path, []).push(`${attribute} returns to ${value || 'the default'}`);
   return byPath;
 }
 
@@ -223,7 +222,7 @@ export function grouped(nodes: readonly NodePlan[]): NodePlan[][] {
       node.contentUnknown,
       editedPaths(node),
     ]);
-    if (groups.get(key)?.push(node) === undefined) groups.set(key, [node]);
+    groups.getOrInsert(key, []).push(node);
   }
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }

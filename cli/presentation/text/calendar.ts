@@ -12,6 +12,7 @@ export type Calendar = (moment: number) => DayAndTime;
 
 /**
  * Reuse the result for all timestamps in one output: creating the formatter is slower than calling it.
+ * Temporal is no substitute: it misreads values of `TZ` such as `JST-9` or a file's path, and throws on an empty one.
  *
  * @param timeZone an IANA name, or undefined for the system's zone
  */

@@ -148,13 +148,9 @@ function readStart(path: string): Buffer {
 }
 
 async function withFile<T>(path: string, use: (source: TarSource) => Promise<T>): Promise<T> {
-  const file = await open(path);
-  try {
-    const { size } = await file.stat();
-    return await use({ size, read: () => readRange(file, 0, size) });
-  } finally {
-    await file.close();
-  }
+  await using file = await open(path);
+  const { size } = await file.stat();
+  return await use({ size, read: () => readRange(file, 0, size) });
 }
 
 async function findManifest(source: TarSource): Promise<FoundManifest> {

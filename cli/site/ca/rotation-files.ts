@@ -2,7 +2,7 @@
 
 import { createPublicKey, hash, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
+import { mkdir, mkdtempDisposable, rename } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import {
   parsePrivateKey,
@@ -97,7 +97,8 @@ export async function createRotation(
 ): Promise<Rotation> {
   const root = rotationsDirectory(site);
   await mkdir(root, { recursive: true });
-  const draft = await mkdtemp(join(root, 'draft-'));
+  await using temporary = await mkdtempDisposable(join(root, 'draft-'));
+  const draft = temporary.path;
   const directory = join(root, String(Number(basename(last?.directory ?? '0')) + 1));
   const rotation: Rotation = {
     format: 1,
@@ -107,22 +108,18 @@ export async function createRotation(
     written: false,
     directory: draft,
   };
-  try {
-    await createAuthorities(join(draft, 'new'), now);
-    await createSiteAuthority({ directory: join(draft, 'new'), now });
-    await mkdir(join(draft, 'old'));
-    for (const name of cas.flatMap((kind) => Object.values(filesOfCa(kind)))) {
-      const text = readTextFile(siteFile(site, name), maxFileBytes.tls);
-      await writeAtomically({ path: join(draft, 'old', basename(name)), text, isPrivate: true }, false);
-    }
-    // A rotation whose first step is impossible must not begin.
-    missingWrites(site, rotation);
-    await saveRotation(rotation);
-    // Fails if a concurrent call was first.
-    await rename(draft, directory);
-  } finally {
-    await rm(draft, { recursive: true, force: true });
+  await createAuthorities(join(draft, 'new'), now);
+  await createSiteAuthority({ directory: join(draft, 'new'), now });
+  await mkdir(join(draft, 'old'));
+  for (const name of cas.flatMap((kind) => Object.values(filesOfCa(kind)))) {
+    const text = readTextFile(siteFile(site, name), maxFileBytes.tls);
+    await writeAtomically({ path: join(draft, 'old', basename(name)), text, isPrivate: true }, false);
   }
+  // A rotation whose first step is impossible must not begin.
+  missingWrites(site, rotation);
+  await saveRotation(rotation);
+  // Fails if a concurrent call was first.
+  await rename(draft, directory);
   return { ...rotation, directory };
 }
 

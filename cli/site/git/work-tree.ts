@@ -61,9 +61,7 @@ export function inspectWorkTree(git: Git, commit: string | undefined, files: rea
       own.push(file);
       continue;
     }
-    const inner = nested.get(root) ?? [];
-    inner.push({ ...file, path: file.path.slice(root.length + 1) });
-    nested.set(root, inner);
+    nested.getOrInsert(root, []).push({ ...file, path: file.path.slice(root.length + 1) });
   }
   const read = own.filter((file): file is ReadFile => file.content !== undefined);
   return [

@@ -110,7 +110,7 @@ function textOf(path: string): string {
   return ignoreErrors(() => readTextFile(path, maxFileBytes.tls, { regularOnly: true }).trim()) ?? '';
 }
 
-/** Follows links and keeps modes. `cpSync` does neither reliably on Node.js 22 and 24. */
+/** Follows links and keeps modes. Skips a dangling link, on which `cpSync` would fail. */
 function copyTree(from: string, to: string): void {
   const stats = statSync(from, { throwIfNoEntry: false });
   if (stats?.isFile()) {

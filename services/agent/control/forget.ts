@@ -27,41 +27,37 @@ export async function forgetCommand(settings: Directories, notify: (line: string
   const { state_dir: stateDir } = settings;
   if (!existsSync(stateDir)) return 'This machine has no node key and no state.\n';
   const wasRunning = await stopAgent(stateDir, notify);
-  const lock = await ControlSocket.lock(stateDir);
-  try {
-    const journal = readJournal(stateDir);
-    const directories = withServicePaths(settings, journal.managed);
-    if (journal.transaction !== undefined)
-      throw new StartError(
-        'an activation was interrupted; start the agent to finish it, then repeat this command',
-      );
-    // A damaged manifest must not keep the keys on the disk. The journal lists the files too.
-    const state = await readState(stateDir).catch(() => undefined);
-    const removed = removeDeliveredCredentials(
-      withInstalled(
-        { ...journal, created: journal.created.filter((path) => existsSync(path)) },
-        state?.configuration?.files ?? [],
-      ),
-      directories,
+  using _lock = await ControlSocket.lock(stateDir);
+  const journal = readJournal(stateDir);
+  const directories = withServicePaths(settings, journal.managed);
+  if (journal.transaction !== undefined)
+    throw new StartError(
+      'an activation was interrupted; start the agent to finish it, then repeat this command',
     );
-    const policy = new WritePolicy(directories);
-    const installed = [...journal.created, ...(journal.replaced ?? [])];
-    for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
-      notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
-    for (const path of stateEntries(stateDir)) {
-      if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
-    }
-    syncDirectory(stateDir);
-    return [
-      ...removed.map(
-        (path) => `${existsSync(path) ? 'Restored the original of' : 'Removed'} ${printable(path)}`,
-      ),
-      `Removed the node key and the state. The agent ${wasRunning ? 'was stopped' : 'is not running'}, and creates a new key when it next starts.`,
-      '',
-    ].join('\n');
-  } finally {
-    lock.close();
+  // A damaged manifest must not keep the keys on the disk. The journal lists the files too.
+  const state = await readState(stateDir).catch(() => undefined);
+  const removed = removeDeliveredCredentials(
+    withInstalled(
+      { ...journal, created: journal.created.filter((path) => existsSync(path)) },
+      state?.configuration?.files ?? [],
+    ),
+    directories,
+  );
+  const policy = new WritePolicy(directories);
+  const installed = [...journal.created, ...(journal.replaced ?? [])];
+  for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
+    notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
+  for (const path of stateEntries(stateDir)) {
+    if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
   }
+  syncDirectory(stateDir);
+  return [
+    ...removed.map(
+      (path) => `${existsSync(path) ? 'Restored the original of' : 'Removed'} ${printable(path)}`,
+    ),
+    `Removed the node key and the state. The agent ${wasRunning ? 'was stopped' : 'is not running'}, and creates a new key when it next starts.`,
+    '',
+  ].join('\n');
 }
 
 /** Returns false if no agent was running. */

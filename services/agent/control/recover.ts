@@ -18,7 +18,7 @@ export async function recoverCommand(
 ): Promise<string> {
   const nothing = 'No installation was interrupted.\n';
   if (readJournal(stateDir).transaction === undefined || (await send(stateDir, 'status'))) return nothing;
-  const lock = await ControlSocket.lock(stateDir);
+  using _lock = await ControlSocket.lock(stateDir);
   try {
     const { transaction } = readJournal(stateDir);
     if (transaction === undefined) return nothing;
@@ -30,7 +30,5 @@ export async function recoverCommand(
       `cannot finish an interrupted installation; the agent tries again when it starts: ${messageOf(cause)}`,
       { cause },
     );
-  } finally {
-    lock.close();
   }
 }

@@ -22,11 +22,8 @@ type Result<R extends Request> = Awaited<ReturnType<ControlHandlers[R]>>;
 export class ControlSocket {
   readonly #server: Server;
   readonly #directory: number;
-  #setHandlers: (handlers: ControlHandlers) => void = () => {};
   /** Requests that arrive while the agent is starting wait for this. */
-  readonly #handlers = new Promise<ControlHandlers>((resolve) => {
-    this.#setHandlers = resolve;
-  });
+  readonly #handlers = Promise.withResolvers<ControlHandlers>();
 
   private constructor(directory: number) {
     this.#directory = directory;
@@ -57,13 +54,17 @@ export class ControlSocket {
   }
 
   serve(handlers: ControlHandlers): void {
-    this.#setHandlers(handlers);
+    this.#handlers.resolve(handlers);
   }
 
   /** Removes the socket and releases the lock. */
   close(): void {
     this.#server.close();
     closeSync(this.#directory);
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   #accept(socket: Socket): void {
@@ -79,7 +80,8 @@ export class ControlSocket {
 
   async #handle(request: string): Promise<unknown> {
     if (request !== 'status' && request !== 'reset' && request !== 'stop') throw new Error('unknown request');
-    return await (await this.#handlers)[request]();
+    const handlers = await this.#handlers.promise;
+    return await handlers[request]();
   }
 }
 

@@ -21,9 +21,7 @@ export class Accounts {
    */
   resolve(kind: 'user' | 'group', account: string): Promise<number> {
     const key = `${kind} ${account}`;
-    const id = this.#ids.get(key) ?? lookUp(kind, account);
-    this.#ids.set(key, id);
-    return id;
+    return this.#ids.getOrInsertComputed(key, () => lookUp(kind, account));
   }
 }
 

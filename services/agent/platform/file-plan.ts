@@ -161,9 +161,8 @@ function checkFreeSpace(files: readonly FileContent[], stateDir: string): void {
   for (const { path, content } of files) {
     for (const directory of [nearestExisting(dirname(path)), stateDir]) {
       const { dev } = statSync(directory);
-      const device = devices.get(dev) ?? { directory, sizes: [] };
+      const device = devices.getOrInsert(dev, { directory, sizes: [] });
       device.sizes.push(Buffer.byteLength(content));
-      devices.set(dev, device);
     }
   }
   for (const { directory, sizes } of devices.values()) {

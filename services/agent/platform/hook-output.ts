@@ -31,6 +31,10 @@ export class OutputFile {
     closeSync(this.descriptor);
   }
 
+  [Symbol.dispose](): void {
+    this.close();
+  }
+
   #readEnd(): string {
     const buffer = Buffer.alloc(2 * maxOutputBytes);
     const position = Math.max(0, fstatSync(this.descriptor).size - buffer.length);

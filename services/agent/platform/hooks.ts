@@ -118,12 +118,8 @@ export class Hooks {
 
   /** Returns the end of the output of the hook's last run, which an earlier agent process may have started. */
   lastOutput(name: HookName): string {
-    const output = new OutputFile(this.#logPath(name));
-    try {
-      return output.tail();
-    } finally {
-      output.close();
-    }
+    using output = new OutputFile(this.#logPath(name));
+    return output.tail();
   }
 
   #logPath(name: HookName): string {

@@ -39,14 +39,10 @@ export async function readCredentialFile(path: string): Promise<string | undefin
 /** Anything but a regular file of a possible size counts as missing. A pipe must not block the agent. */
 async function read(path: string): Promise<Buffer | 'MISSING' | 'UNREADABLE'> {
   try {
-    const file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
-    try {
-      const stats = await file.stat();
-      if (!stats.isFile() || stats.size > maxBytes) return 'MISSING';
-      return await buffer(file.createReadStream({ autoClose: false, end: stats.size }));
-    } finally {
-      await file.close();
-    }
+    await using file = await open(path, constants.O_RDONLY | constants.O_NONBLOCK);
+    const stats = await file.stat();
+    if (!stats.isFile() || stats.size > maxBytes) return 'MISSING';
+    return await buffer(file.createReadStream({ autoClose: false, end: stats.size }));
   } catch (error) {
     return isMissing(error) ? 'MISSING' : 'UNREADABLE';
   }

@@ -2,7 +2,7 @@
 
 import { execFile } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtempDisposable, readFile, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -123,12 +123,8 @@ export class Tpm {
   #use<T>(signal: AbortSignal, work: (tools: Tools) => Promise<T>): Promise<T> {
     return this.#lock.use(async () => {
       if (this.isAbsent) throw new Error(`there is no TPM at ${this.#tcti}`);
-      const directory = await mkdtemp(join(tmpdir(), 'slipway-tpm-'));
-      try {
-        return await work(new Tools(directory, this.#env, signal));
-      } finally {
-        await rm(directory, { recursive: true, force: true });
-      }
+      await using directory = await mkdtempDisposable(join(tmpdir(), 'slipway-tpm-'));
+      return await work(new Tools(directory.path, this.#env, signal));
     }, signal);
   }
 }

@@ -4,7 +4,7 @@
 import { createSecureContext, type SecureContext } from 'node:tls';
 import type { ChannelCredentials } from '@grpc/grpc-js';
 import { type Clock, systemClock } from '../../async/clock.ts';
-import { clientHandshake, minVersion, takePeerCertificate } from '../../tls/handshake.ts';
+import { clientHandshake, minVersion, peerCertificate } from '../../tls/handshake.ts';
 import { certificateSha256 } from '../../trust/report-envelope.ts';
 import { GuardedCredentials } from './guarded-credentials.ts';
 
@@ -87,7 +87,7 @@ function hashVerifyingCredentials(
       tls: { secureContext: secureContextFor(clientCertificate?.current), rejectUnauthorized: false },
       // Taking the certificate is safe: grpc-js reads it only if an issuer verified it, which never happens
       // here.
-      verify: (secured) => verify(certificateSha256(takePeerCertificate(secured))),
+      verify: (secured) => verify(certificateSha256(peerCertificate(secured))),
     }),
   );
 }
@@ -102,10 +102,7 @@ function secureContextFor(client: ClientCertificate | undefined): SecureContext 
     anonymousContext ??= createSecureContext({ minVersion, ca: [] });
     return anonymousContext;
   }
-  let context = clientContexts.get(client);
-  if (context === undefined) {
-    context = createSecureContext({ minVersion, ca: [], cert: client.certificatePem, key: client.keyPem });
-    clientContexts.set(client, context);
-  }
-  return context;
+  return clientContexts.getOrInsertComputed(client, () =>
+    createSecureContext({ minVersion, ca: [], cert: client.certificatePem, key: client.keyPem }),
+  );
 }

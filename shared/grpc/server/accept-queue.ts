@@ -82,9 +82,7 @@ export class AcceptQueue<T extends Connection> {
     const { clock, sourceOf } = this.#options;
     const source = sourceOf(connection);
     const waiter = { connection, since: clock.monotonic() };
-    const queue = this.#queues.get(source);
-    if (queue === undefined) this.#queues.set(source, [waiter]);
-    else queue.push(waiter);
+    this.#queues.getOrInsert(source, []).push(waiter);
     this.#waiting++;
     if (this.#waiting > maxWaiting) this.#shedOldest(this.#busiestSource());
     this.#admitWaiting();

@@ -93,8 +93,9 @@ export class CallLimits {
   track(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
     const { session } = stream;
     if (session === undefined) return;
-    const account = this.#sessions.get(session) ?? this.#limiter.accountOf(session.socket);
-    this.#sessions.set(session, account);
+    const account = this.#sessions.getOrInsertComputed(session, () =>
+      this.#limiter.accountOf(session.socket),
+    );
     let held = 0;
     const charge = (bytes: number) => {
       held += bytes;

@@ -115,13 +115,10 @@ export class Injectors {
   }
 
   #entryOf(credentials: ServerCredentials): Entry {
-    let entry = this.#entries.get(credentials);
-    if (entry === undefined) {
+    return this.#entries.getOrInsertComputed(credentials, () => {
       const injector = this.#server.createConnectionInjector(ServerCredentials.createInsecure());
-      entry = { injector, accept: this.#createAcceptor(injector, credentials), sockets: new Set() };
-      this.#entries.set(credentials, entry);
-    }
-    return entry;
+      return { injector, accept: this.#createAcceptor(injector, credentials), sockets: new Set() };
+    });
   }
 
   #createAcceptor(injector: Injector, credentials: ServerCredentials): (socket: Socket) => void {

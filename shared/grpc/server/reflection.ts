@@ -33,9 +33,7 @@ export function addReflection(
   definitions: readonly ServiceDefinition[],
 ): ServiceDefinition[] {
   const services = definitions.map(serviceName);
-  const key = services.join();
-  const versions = cache.get(key) ?? buildReflection(services);
-  cache.set(key, versions);
+  const versions = cache.getOrInsertComputed(services.join(), () => buildReflection(services));
   for (const { definition, implementation } of versions) {
     server.addService(definition, calls.track(implementation));
   }

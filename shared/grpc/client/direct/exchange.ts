@@ -42,8 +42,7 @@ export function exchange(transport: Transport, request: Request, deadline: numbe
   metadata.set('grpc-timeout', getDeadlineTimeoutString(deadline));
   metadata.set('grpc-accept-encoding', 'identity,deflate,gzip');
   let received: Buffer | undefined;
-  let end: (outcome: StatusObject) => void = () => {};
-  const ended = new Promise<StatusObject>((resolve) => (end = resolve));
+  const { promise: ended, resolve: end } = Promise.withResolvers<StatusObject>();
   const listener = {
     onReceiveMetadata: (headers: Metadata) => void compression.receiveMetadata(headers),
     onReceiveMessage: (framed: Buffer) => {
