@@ -4,7 +4,7 @@
 #
 # Mount your helper into the provisioner, or build an image FROM slipway-provisioner with the helper and its tools.
 
-FROM node:24-bookworm-slim AS dependencies
+FROM node:26-bookworm-slim AS dependencies
 WORKDIR /slipway
 COPY package.json package-lock.json ./
 # --ignore-scripts skips the "prepare" script, which needs the sources. No dependency needs its install script.
@@ -16,7 +16,7 @@ COPY . .
 RUN node packaging/build/is-current.js || { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }
 RUN sh deploy/containers/assemble.sh /image
 
-FROM node:24-bookworm-slim AS runtime
+FROM node:26-bookworm-slim AS runtime
 ENV NODE_ENV=production
 WORKDIR /slipway
 # A new volume mounted here inherits this owner and mode. A container with another user joins the group.

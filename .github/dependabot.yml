@@ -14,13 +14,9 @@ updates:
         dependency-type: development
         update-types: [minor, patch]
     ignore:
-      # The types are those of the oldest supported Node.js.
+      # The types follow the major version in .node-version.
       - dependency-name: "@types/node"
         update-types: ["version-update:semver-major"]
-      # vite and vitest are pinned as a pair, and are moved by hand. Security updates still arrive.
-      - dependency-name: "vite*"
-        update-types:
-          ["version-update:semver-major", "version-update:semver-minor", "version-update:semver-patch"]
 
   - package-ecosystem: github-actions
     directory: /

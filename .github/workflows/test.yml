@@ -1,4 +1,4 @@
-# Runs `npm test` on each supported release of Node.js.
+# Runs `npm test` and the demo.
 name: Test
 
 on:
@@ -14,18 +14,13 @@ jobs:
   test:
     runs-on: ubuntu-24.04
     timeout-minutes: 20
-    strategy:
-      fail-fast: false
-      matrix:
-        node: [22, 24, 26]
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
           persist-credentials: false
       - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
-          node-version: ${{ matrix.node }}
+          node-version-file: .node-version
       - run: npm ci
       - run: npm test
-      # The gate runs the programs only with the pinned Node.js.
       - run: npm run demo

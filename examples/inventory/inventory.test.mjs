@@ -3,9 +3,6 @@
 
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { once } from 'node:events';
-import { get } from 'node:http';
-import { json } from 'node:stream/consumers';
 import { after, before, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
@@ -64,9 +61,8 @@ async function eventually(check) {
 
 async function readInventory() {
   const address = (await compose('port', 'inventory', '8080')).trim();
-  // In Node.js 20, fetch never settles if Docker closes the connection because the service is still starting.
-  const [response] = await once(get(`http://${address}/nodes`), 'response');
-  return await json(response);
+  const response = await fetch(`http://${address}/nodes`);
+  return await response.json();
 }
 
 /** Returns the output of `slipway fleet` in the inventory's format. */

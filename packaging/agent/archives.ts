@@ -3,23 +3,23 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import {
   chmodSync,
+  copyFileSync,
   cpSync,
   mkdirSync,
-  mkdtempSync,
+  mkdtempDisposableSync,
   readdirSync,
-  realpathSync,
   renameSync,
-  rmSync,
   statSync,
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join, resolve } from 'node:path';
+import { basename, dirname, join, resolve } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { projectRoot } from '../../cli/files/project-root.ts';
 import type { PackageFormat } from '../../shared/agent/package-name.ts';
 import { bundleAgent } from './bundle.ts';
-import { PackagingError, type Runtime } from './runtime.ts';
+import { readLibatomic } from './libatomic.ts';
+import { libatomic, PackagingError, type Runtime } from './runtime.ts';
 
 /** Only for the .deb and the .rpm. The .tar.gz is always gzip, because released agents and user data unpack it. */
 export const compressions = ['xz', 'gzip'] as const;
@@ -46,24 +46,20 @@ const builders = { tar: buildTarball, deb: buildDeb, rpm: buildRpm };
  * Builds a package in each format.
  *
  * @returns their paths, in the order of the formats
- * @throws PackagingError if tar, dpkg-deb or rpmbuild is missing or fails
+ * @throws PackagingError if tar, dpkg-deb or rpmbuild is missing or fails, or libatomic cannot be downloaded
  */
 export async function buildPackages(options: PackageOptions): Promise<readonly string[]> {
   mkdirSync(options.outputDirectory, { recursive: true });
-  const staging = mkdtempSync(join(tmpdir(), 'slipway-agent-'));
+  using staging = mkdtempDisposableSync(join(tmpdir(), 'slipway-agent-'));
   // A web server or another build must not read a partly written package.
-  const partial = mkdtempSync(resolve(options.outputDirectory, '.partial-'));
-  try {
-    await stageTree(join(staging, 'usr'), options);
-    return (options.formats ?? ['tar', 'deb']).map((format) => {
-      const built = builders[format](staging, { ...options, outputDirectory: partial });
-      const output = resolve(options.outputDirectory, basename(built));
-      renameSync(built, output);
-      return output;
-    });
-  } finally {
-    for (const directory of [staging, partial]) rmSync(directory, { recursive: true, force: true });
-  }
+  using partial = mkdtempDisposableSync(resolve(options.outputDirectory, '.partial-'));
+  await stageTree(join(staging.path, 'usr'), options);
+  return (options.formats ?? ['tar', 'deb']).map((format) => {
+    const built = builders[format](staging.path, { ...options, outputDirectory: partial.path });
+    const output = resolve(options.outputDirectory, basename(built));
+    renameSync(built, output);
+    return output;
+  });
 }
 
 async function stageTree(prefix: string, { runtime, version }: PackageOptions): Promise<void> {
@@ -85,8 +81,18 @@ async function stageTree(prefix: string, { runtime, version }: PackageOptions): 
     'share/doc/slipway-agent/LICENSE.node': runtime.licenseFile,
   };
   for (const [path, source] of Object.entries({ ...executables, ...others })) {
-    // On Node.js 24, the option `dereference` fails if the source is a link to a file.
-    cpSync(realpathSync(source), join(prefix, path));
+    mkdirSync(dirname(join(prefix, path)), { recursive: true });
+    copyFileSync(source, join(prefix, path));
+  }
+  if (runtime.needsLibatomic) {
+    writeFileSync(
+      join(prefix, 'lib/slipway-agent', libatomic),
+      readLibatomic(runtime.architecture, process.env),
+    );
+    cpSync(
+      join(root, 'packaging/agent/LICENSE.libatomic'),
+      join(prefix, 'share/doc/slipway-agent/LICENSE.libatomic'),
+    );
   }
   const notices = await bundleAgent(join(prefix, 'lib/slipway-agent'), version);
   writeFileSync(join(prefix, 'share/doc/slipway-agent/LICENSE.third-party'), notices);
@@ -153,10 +159,10 @@ function buildRpm(staging: string, options: PackageOptions): string {
   const name = `slipway-agent-${rpmVersion}-1.${architecture}.rpm`;
   // Distributions name their packages differently, but all of them provide libraries in this form.
   const requires = ['libc.so.6(GLIBC_2.28)', ...runtime.libraries.map((library) => `${library}()`)];
-  const work = mkdtempSync(join(tmpdir(), 'slipway-rpm-'));
+  using work = mkdtempDisposableSync(join(tmpdir(), 'slipway-rpm-'));
   const macros = {
-    _topdir: work,
-    _rpmdir: work,
+    _topdir: work.path,
+    _rpmdir: work.path,
     _rpmfilename: name,
     _binary_payload: `w${compressionLevel}.${compression === 'xz' ? 'xzdio' : 'gzdio'}`,
     agent_version: rpmVersion,
@@ -164,13 +170,9 @@ function buildRpm(staging: string, options: PackageOptions): string {
   };
   const defines = Object.entries(macros).flatMap(([macro, value]) => ['--define', `${macro} ${value}`]);
   const spec = join(projectRoot(), 'packaging/agent/slipway-agent.spec');
-  try {
-    const args = ['-bb', '--quiet', '--target', `${architecture}-linux`, ...defines, spec];
-    run('rpmbuild', args, { SLIPWAY_TREE: join(staging, 'usr') });
-    cpSync(join(work, name), join(outputDirectory, name));
-  } finally {
-    rmSync(work, { recursive: true, force: true });
-  }
+  const args = ['-bb', '--quiet', '--target', `${architecture}-linux`, ...defines, spec];
+  run('rpmbuild', args, { SLIPWAY_TREE: join(staging, 'usr') });
+  cpSync(join(work.path, name), join(outputDirectory, name));
   return join(outputDirectory, name);
 }
 

@@ -1,6 +1,6 @@
 // Entry point of `npm run package`.
 
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempDisposableSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { Command, Option } from 'commander';
@@ -34,11 +34,11 @@ const options = new Command('npm run package --')
   .opts<{ pinnedNode?: true; node: string; nodeLicense?: string; compression: Compression; out: string }>();
 
 const notify = (line: string) => process.stderr.write(`${line}\n`);
-const unpacked = mkdtempSync(join(tmpdir(), 'slipway-node-'));
 
 try {
+  using unpacked = mkdtempDisposableSync(join(tmpdir(), 'slipway-node-'));
   const runtimes = options.pinnedNode
-    ? pinnedRuntimes(unpacked, process.env, notify)
+    ? pinnedRuntimes(unpacked.path, process.env, notify)
     : [inspectRuntime(options.node, options.nodeLicense)];
   const hasRpmbuild = isInstalled('rpmbuild');
   for (const runtime of runtimes) {
@@ -68,6 +68,4 @@ try {
   if (!isExpected) throw error;
   notify(`Cannot build the packages: ${error.message}`);
   process.exitCode = 1;
-} finally {
-  rmSync(unpacked, { recursive: true, force: true });
 }

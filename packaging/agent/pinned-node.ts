@@ -1,23 +1,20 @@
 // Downloads, caches and verifies the Node.js release that `--pinned-node` includes.
 
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
-import { homedir } from 'node:os';
+import { existsSync, mkdirSync, mkdtempDisposableSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { sha256 } from './checksums.ts';
+import { cacheDirectory, download, maxBytes, maxSeconds } from './download.ts';
 import { inspectRuntime, PackagingError, type Runtime } from './runtime.ts';
 
 /** The hashes are those of bin/node, by Node.js's name for the architecture. See development/decisions/packaging.md. */
 export const pinnedNode = {
-  version: '24.24.0',
+  version: '26.15.1',
   sha256: {
-    x64: '33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f',
-    arm64: 'b8f5804352b9aa4f85b08680b5f0f9d98b3fa1f8962ba6666b81bc9d4e1bc04d',
+    x64: '6ed25b3b5f44fc7cc4802bd4e71535b0a55a0b693f4d60c7f134b0ee06042a33',
+    arm64: '62ef2e996f2243b00e542354359321a1fad6325906847ae49f6df1db3c2b5f5b',
   },
 } as const;
-
-const maxBytes = 256 * 2 ** 20;
-const maxSeconds = 900;
 
 /**
  * Unpacks the runtime of each architecture below `directory`.
@@ -29,7 +26,7 @@ export function pinnedRuntimes(
   env: NodeJS.ProcessEnv,
   notify: (line: string) => void,
 ): Runtime[] {
-  const cache = join(env.XDG_CACHE_HOME || join(homedir(), '.cache'), 'slipway');
+  const cache = cacheDirectory(env);
   return Object.entries(pinnedNode.sha256).map(([architecture, expected]) => {
     const name = `node-v${pinnedNode.version}-linux-${architecture}`;
     const archive = join(cache, `${name}.tar.gz`);
@@ -75,37 +72,17 @@ function fetchArchive(name: string, architecture: string, output: string, env: N
 
 /** Returns false if npm fails. */
 function downloadFromNpm(spec: string, output: string, env: NodeJS.ProcessEnv): boolean {
-  const cwd = mkdtempSync(`${output}-`);
-  try {
-    const args = ['pack', '--silent', '--fetch-retries=1', spec];
-    const { status, stdout } = spawnSync('npm', args, {
-      cwd,
-      env,
-      encoding: 'utf8',
-      timeout: maxSeconds * 1000,
-    });
-    if (status !== 0) return false;
-    renameSync(join(cwd, stdout.trim()), output);
-    return true;
-  } finally {
-    rmSync(cwd, { recursive: true, force: true });
-  }
-}
-
-/** Uses curl, because `fetch` ignores the proxy variables by default. Returns the problem, if there is one. */
-function download(url: string, output: string, env: NodeJS.ProcessEnv): string | undefined {
-  const limits = [
-    '--connect-timeout',
-    '20',
-    '--max-time',
-    String(maxSeconds),
-    '--max-filesize',
-    String(maxBytes),
-  ];
-  const args = ['-fsSLg', '--retry', '3', ...limits, '--output', output, '--url', url];
-  const { status, stderr, error } = spawnSync('curl', args, { env, encoding: 'utf8' });
-  if (error !== undefined) return 'curl is not installed';
-  return status === 0 ? undefined : (stderr.trim().split('\n').at(-1) ?? '');
+  using work = mkdtempDisposableSync(`${output}-`);
+  const args = ['pack', '--silent', '--fetch-retries=1', spec];
+  const { status, stdout } = spawnSync('npm', args, {
+    cwd: work.path,
+    env,
+    encoding: 'utf8',
+    timeout: maxSeconds * 1000,
+  });
+  if (status !== 0) return false;
+  renameSync(join(work.path, stdout.trim()), output);
+  return true;
 }
 
 /** Reads the two files through a pipe, so that an unverified archive writes nothing. Returns the problem, if there is one. */

@@ -9,12 +9,16 @@ export class PackagingError extends Error {
   override readonly name = 'PackagingError';
 }
 
+/** Debian's name for a CPU architecture. */
+export type Architecture = 'amd64' | 'arm64';
+
 export interface Runtime {
   readonly binary: string;
   readonly licenseFile: string;
-  /** Debian's name for the CPU architecture. */
-  readonly architecture: string;
-  /** Debian packages that provide the shared libraries that the binary needs. */
+  readonly architecture: Architecture;
+  /** Minimal systems lack this library, so the packages carry it. */
+  readonly needsLibatomic: boolean;
+  /** Debian packages that provide the other shared libraries that the binary needs. */
   readonly depends: readonly string[];
   /** The names of those libraries, such as libc.so.6. */
   readonly libraries: readonly string[];
@@ -22,15 +26,16 @@ export interface Runtime {
   readonly version: string | undefined;
 }
 
+export const libatomic = 'libatomic.so.1';
+
 /** By ELF `e_machine`. */
-const architectures: Readonly<Record<number, string>> = { 62: 'amd64', 183: 'arm64' };
+const architectures: Readonly<Record<number, Architecture>> = { 62: 'amd64', 183: 'arm64' };
 
 /** The shared libraries that official Node.js builds use, and their Debian packages. */
 const libraryPackages: readonly (readonly [RegExp, string])[] = [
   [/^(lib(c|m|dl|rt|pthread)\.so\.|ld-linux)/, 'libc6 (>= 2.28)'],
   [/^libstdc\+\+\.so\./, 'libstdc++6'],
   [/^libgcc_s\.so\./, 'libgcc-s1'],
-  [/^libatomic\.so\./, 'libatomic1'],
 ];
 
 /**
@@ -51,7 +56,8 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
   const version = /\/download\/release\/v(\d+\.\d+\.\d+)\//.exec(elf.toString('latin1'))?.[1];
   const problem = version && nodeVersionProblem(version);
   if (problem) throw new PackagingError(`${binary}: ${problem}. Pass --pinned-node.`);
-  const libraries = neededLibraries(elf);
+  const needed = neededLibraries(elf);
+  const libraries = needed.filter((library) => library !== libatomic);
   const depends = libraries.map((library) => {
     const known = libraryPackages.find(([pattern]) => pattern.test(library));
     if (known === undefined)
@@ -61,6 +67,7 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
   return {
     binary,
     architecture,
+    needsLibatomic: needed.includes(libatomic),
     depends: [...new Set(depends)],
     libraries,
     version,
@@ -70,10 +77,6 @@ export function inspectRuntime(path: string, licenseFile?: string): Runtime {
 
 /** The last day of support by major version, from the Node.js release schedule. */
 const endOfLife: Readonly<Record<number, string>> = {
-  22: '2027-04-30',
-  23: '2025-06-01',
-  24: '2028-04-30',
-  25: '2026-06-01',
   26: '2029-04-30',
   27: '2030-04-30',
 };

@@ -1,7 +1,7 @@
 // Entry point of `npm run package:client`: packs the compiled client and the contracts as the npm package slipway-client.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempDisposableSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { isBuiltin } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join, relative, resolve } from 'node:path';
@@ -29,21 +29,18 @@ const options = new Command('npm run package:client --')
 
 // npm runs scripts in the project's root, and saves the user's directory in INIT_CWD.
 const out = resolve(process.env.INIT_CWD ?? '.', options.out);
-const staging = mkdtempSync(join(tmpdir(), 'slipway-client-'));
+using staging = mkdtempDisposableSync(join(tmpdir(), 'slipway-client-'));
 
-try {
-  const { modules, packages } = await traceImports();
-  const typeFiles = declarations();
-  for (const path of [...modules, ...typeFiles, ...contracts(), 'LICENSE']) cpSync(path, join(staging, path));
-  await writeCommonJs(join(staging, commonJs), typeFiles);
-  cpSync('packaging/client/README.md', join(staging, 'README.md'));
-  writeFileSync(join(staging, 'package.json'), `${JSON.stringify(manifest(packages), undefined, 2)}\n`);
-  mkdirSync(out, { recursive: true });
-  const file = output('npm', ['pack', '--loglevel=error', '--pack-destination', out, staging]);
-  process.stdout.write(`${join(out, file)}\n`);
-} finally {
-  rmSync(staging, { recursive: true, force: true });
-}
+const { modules, packages } = await traceImports();
+const typeFiles = declarations();
+for (const path of [...modules, ...typeFiles, ...contracts(), 'LICENSE'])
+  cpSync(path, join(staging.path, path));
+await writeCommonJs(join(staging.path, commonJs), typeFiles);
+cpSync('packaging/client/README.md', join(staging.path, 'README.md'));
+writeFileSync(join(staging.path, 'package.json'), `${JSON.stringify(manifest(packages), undefined, 2)}\n`);
+mkdirSync(out, { recursive: true });
+const file = output('npm', ['pack', '--loglevel=error', '--pack-destination', out, staging.path]);
+process.stdout.write(`${join(out, file)}\n`);
 
 /** Returns the compiled modules that the client loads, and the names of the npm packages that they import. */
 async function traceImports(): Promise<{ modules: string[]; packages: string[] }> {

@@ -1,7 +1,8 @@
-// Prints the release's bill of materials in CycloneDX format: the npm packages that ship, and the agent's Node.js.
+// Prints the release's bill of materials in CycloneDX format: the npm packages that ship, and the agent's Node.js and libatomic.
 
 import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { pinnedLibatomic } from '../agent/libatomic.ts';
 import { pinnedNode } from '../agent/pinned-node.ts';
 import { dashboardPackages } from '../build/dashboard-packages.ts';
 
@@ -72,12 +73,29 @@ function nodeComponent(architecture: string, sha256: string): Component {
   };
 }
 
+function libatomicComponent(architecture: string, sha256: string): Component {
+  const { version } = pinnedLibatomic;
+  return {
+    'bom-ref': `libatomic-${architecture}@${version}`,
+    type: 'library',
+    name: 'libatomic',
+    version,
+    description: `The library that Node.js needs in the agent packages for ${architecture}`,
+    purl: `pkg:deb/debian/libatomic1-${architecture}-cross@${version}?arch=all`,
+    hashes: [{ alg: 'SHA-256', content: sha256 }],
+    licenses: [{ expression: 'GPL-3.0-or-later WITH GCC-exception-3.1' }],
+  };
+}
+
 function referenceOf(component: Component): string {
   return component['bom-ref'];
 }
 
 function releaseSbom(sbom: Sbom): Sbom {
-  const runtimes = Object.entries(pinnedNode.sha256).map((entry) => nodeComponent(...entry));
+  const runtimes = [
+    ...Object.entries(pinnedNode.sha256).map((entry) => nodeComponent(...entry)),
+    ...Object.entries(pinnedLibatomic.sha256).map((entry) => libatomicComponent(...entry)),
+  ];
   const components = [...packageComponents(sbom), ...runtimes];
   const product = referenceOf(sbom.metadata.component);
   const shipped = new Set([product, ...components.map(referenceOf)]);

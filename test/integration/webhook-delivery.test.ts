@@ -2,64 +2,17 @@
 
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { newCursor } from '../../services/provisioner/model/webhook.ts';
-import { Webhooks } from '../../services/provisioner/monitoring/webhooks/webhooks.ts';
-import { webhooksField } from '../../services/provisioner/settings/webhooks.ts';
-import type { Stores } from '../../services/provisioner/startup/open-stores.ts';
 import { WebhookFile } from '../../services/provisioner/state/store/local/webhook-file.ts';
 import { StoreError } from '../../services/provisioner/state/store/log-store.ts';
-import { type Clock, systemClock } from '../../shared/async/clock.ts';
-import { silentLogger } from '../../shared/telemetry/logger.ts';
-import { Metrics } from '../../shared/telemetry/metrics.ts';
 import { event, sampleEvents } from '../support/provisioning-events.ts';
-import { commit, openTestStores, times } from '../support/store-suite.ts';
+import { commit, times } from '../support/store-suite.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
-import { newSecret, Receiver } from '../support/webhooks/receiver.ts';
+import { deliver, setUp } from '../support/webhooks/delivery.ts';
+import { newSecret } from '../support/webhooks/receiver.ts';
 
-const timeoutMs = 59_000;
 const never = new AbortController().signal;
-
-async function deliver(stores: Stores, receiver: Receiver, settings: object = {}) {
-  const delays: number[] = [];
-  const clock: Clock = {
-    ...systemClock,
-    setTimer: (ms, callback) => {
-      if (ms >= 500 && ms !== timeoutMs) delays.push(ms);
-      return systemClock.setTimer(ms === timeoutMs ? ms : Math.min(ms, 10), callback);
-    },
-  };
-  let join = () => {};
-  const onChange = (listener: () => void) => {
-    join = listener;
-    return () => {};
-  };
-  const metrics = new Metrics({ site: 'lab', service: 'provisioner', processMetrics: false });
-  const webhooks = new Webhooks({
-    settings: webhooksField.parse([receiver.settings('cmdb', { timeout: `${timeoutMs}ms`, ...settings })]),
-    site: 'lab',
-    events: stores.events,
-    store: stores.webhooks,
-    membership: { isShared: false, owns: () => true, ownerOf: () => undefined, onChange },
-    metrics,
-    clock,
-    random: () => 0.5,
-    log: silentLogger(),
-  });
-  onTestFinished(() => webhooks.close());
-  await webhooks.register();
-  join();
-  const [webhook] = webhooks.all;
-  if (webhook === undefined) throw new Error('there is no webhook');
-  const untilFailing = () => expect.poll(() => webhook.status().cursor.failures).toBeGreaterThan(0);
-  return { webhook, delays, untilFailing, scrape: () => metrics.registry.metrics() };
-}
-
-async function setUp(maxCount?: number) {
-  const dataDir = temporaryDirectory();
-  const open = () => openTestStores({ dataDir, ...(maxCount && { maxCount }) });
-  return { open, stores: await open(), receiver: await Receiver.start() };
-}
 
 it('starts after the existing events, and sends every type as a CloudEvent', async () => {
   const { stores, receiver } = await setUp();

@@ -1,10 +1,10 @@
 # Debian machines for the machine test, with systemd as PID 1.
 # The base image is the one that the other container tests use, so no further image has to be pulled.
 
-FROM node:24-bookworm-slim AS base
+FROM node:26-bookworm-slim AS base
 RUN apt-get update -qq \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends \
-      systemd curl openssl libatomic1 openssh-client >/dev/null \
+      systemd curl openssl openssh-client >/dev/null \
  && rm -f /usr/sbin/policy-rc.d \
  && systemctl mask getty.target console-getty.service systemd-binfmt.service systemd-sysctl.service \
       proc-sys-fs-binfmt_misc.automount systemd-modules-load.service systemd-pstore.service
@@ -23,9 +23,10 @@ RUN printf '#!/bin/sh\nexec node /opt/slipway/dist/cli/main.js "$@"\n' >/usr/loc
 FROM base AS host
 RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends python3 >/dev/null
 
-# The machine to provision: it has nginx and no Node.js.
+# The machine to provision: it has nginx, and neither Node.js nor the libatomic that Node.js needs.
 FROM base AS node
 RUN DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends nginx >/dev/null \
+ && apt-get purge -y -qq libatomic1 >/dev/null \
  && rm -rf /usr/local/bin/* /usr/local/lib/node_modules /usr/local/include/node /opt/yarn*
 
 # A running server: it has sshd and an administrator with sudo, and neither the agent nor Node.js.

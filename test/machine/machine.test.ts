@@ -59,8 +59,9 @@ afterAll(async () => {
   await docker('network', 'rm', network);
 });
 
-test('the .deb installs without Node.js, and enables the agent without starting it', async () => {
+test('the .deb installs without Node.js or libatomic, and enables the agent without starting it', async () => {
   expect(await node.succeeds('command -v node || command -v nodejs')).toBe(false);
+  expect(await node.run('ldconfig --print-cache')).not.toContain('libatomic');
   await node.run(`dpkg --install /packages/slipway-agent_${version}_*.deb`);
 
   expect(await node.run('slipway-agent --version')).toContain(version);

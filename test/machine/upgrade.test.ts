@@ -10,6 +10,7 @@ import { parseChecksums } from '../../cli/files/checksum-list.ts';
 import { projectRoot } from '../../cli/files/project-root.ts';
 import { inspectRuntime } from '../../packaging/agent/runtime.ts';
 import { productVersion } from '../../shared/telemetry/version.ts';
+import { unpackNode } from '../support/pinned-node.ts';
 import { previousRelease } from '../support/previous-release.ts';
 import { cloneAt, releaseFolder } from '../support/release-folder.ts';
 import { run } from '../support/user-shell.ts';
@@ -49,7 +50,20 @@ async function expectRenewal(): Promise<void> {
 beforeAll(async () => {
   await cloneAt(previousRelease.commit, previousCheckout);
   await run(previousCheckout, 'npm', 'pack', '--pack-destination', release);
-  await run(previousCheckout, 'npm', 'run', 'package', '--', '--out', release);
+  const node = await unpackNode(previousRelease.node, process.arch, previousCheckout);
+  await run(
+    previousCheckout,
+    'npm',
+    'run',
+    'package',
+    '--',
+    '--node',
+    node,
+    '--compression',
+    'gzip',
+    '--out',
+    release,
+  );
   const tutorial = blocksOf(previousCheckout, 'docs/tutorial.md');
 
   await site.start();
@@ -111,6 +125,7 @@ test('user data from before the upgrade still enrols a machine', async () => {
 });
 
 test('a managed node upgrades its agent from its profile, and keeps its files', async () => {
+  expect(await web.run('ldconfig --print-cache')).not.toContain('libatomic');
   const files = await deliveredFiles();
   const checksums = parseChecksums(readFileSync(join(release, 'SHA256SUMS'), 'utf8'));
   const parts = blocksOf(projectRoot(), 'docs/guides/change-the-fleet.md')('parts:');

@@ -15,6 +15,8 @@ import { createServer, type RequestListener } from 'node:http';
 import { basename, join } from 'node:path';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { sha256, writeChecksums } from '../../packaging/agent/checksums.ts';
+import { cacheDirectory } from '../../packaging/agent/download.ts';
+import { pinnedLibatomic, readLibatomic } from '../../packaging/agent/libatomic.ts';
 import { pinnedNode, pinnedRuntimes } from '../../packaging/agent/pinned-node.ts';
 import { inspectRuntime, supportWarning } from '../../packaging/agent/runtime.ts';
 import { productVersion } from '../../shared/telemetry/version.ts';
@@ -34,13 +36,13 @@ const serve = async (listener: RequestListener) =>
 
 test('the version is read from the binary, and is unsupported after its last day', () => {
   expect(inspectRuntime(process.execPath, 'LICENSE').version).toBe(process.versions.node);
-  expect(supportWarning('22.22.0', new Date('2027-04-30T23:00Z'))).toBeUndefined();
-  expect(supportWarning('22.22.0', new Date('2027-05-01'))).toContain('end of life on 2027-04-30');
+  expect(supportWarning('26.15.1', new Date('2029-04-30T23:00Z'))).toBeUndefined();
+  expect(supportWarning('26.15.1', new Date('2029-05-01'))).toContain('end of life on 2029-04-30');
   expect(supportWarning('40.0.0', new Date('2026-05-01'))).toBeUndefined();
   expect(supportWarning(undefined, new Date())).toContain('cannot find the version');
 });
 
-test.each(['18.20.8', '20.20.2', '22.14.0'])(
+test.each(['18.20.8', '24.24.0', '26.12.0'])(
   'refuses Node.js %s, on which the agent would not start',
   (old) => {
     expect(() => inspectRuntime(smallNode(old, 'arm64'), 'LICENSE')).toThrow(`Node.js ${old} is too old`);
@@ -48,17 +50,15 @@ test.each(['18.20.8', '20.20.2', '22.14.0'])(
 );
 
 test.skipIf(lacks('dpkg-deb'))(
-  'builds with only tar and dpkg-deb, and warns about an old foreign runtime',
+  'builds with only tar and dpkg-deb, and warns about an unknown foreign runtime',
   async () => {
     const [bin, out] = [testFolder(), testFolder()];
     for (const name of ['tar', 'gzip', 'dpkg-deb']) symlinkSync(pathOf(name), join(bin, name));
-    const flags = ['--node', smallNode('23.11.1', 'arm64'), '--node-license', 'LICENSE', '--out', out];
+    const flags = ['--node', smallNode('-custom', 'arm64'), '--node-license', 'LICENSE', '--out', out];
     expect(await runPackage(flags, { PATH: bin })).toEqual({
       code: 0,
       stdout: `${out}/${tarball('arm64')}\n${out}/${deb('arm64')}\n`,
-      stderr: expect.stringMatching(
-        /no \.rpm.*\nwarning: Node.js 23.11.1 reached its end of life.*--pinned-node/,
-      ),
+      stderr: expect.stringMatching(/no \.rpm.*\nwarning: cannot find the version.*--pinned-node/),
     });
     expect(readdirSync(out).toSorted()).toEqual(['SHA256SUMS', ...verifiedFiles(out)]);
   },
@@ -105,6 +105,46 @@ test('a checksum file in another style loses its outdated lines about packages, 
   expect(readFileSync(await writeChecksums(out), 'utf8')).toBe(
     `# Ours\n${empty}  notes\n${empty}  ${deb('amd64')}\n`,
   );
+});
+
+describe.skipIf(lacks('dpkg-deb'))('libatomic (needs dpkg-deb)', () => {
+  const file = `libatomic1-arm64-cross_${pinnedLibatomic.version}_all.deb`;
+
+  /** Returns an environment without apt, in which curl runs this script. */
+  function withCurl(script: string) {
+    const bin = testFolder();
+    symlinkSync(pathOf('cp'), join(bin, 'cp'));
+    writeFileSync(join(bin, 'curl'), `#!/bin/sh\nuntil [ "$1" = --output ]; do shift; done\n${script}`, {
+      mode: 0o755,
+    });
+    return { PATH: bin, XDG_CACHE_HOME: testFolder() };
+  }
+
+  test('is downloaded without apt, replaces a damaged copy in the cache, and is then reused', () => {
+    readLibatomic('arm64', process.env);
+    const env = withCurl(`cp '${join(cacheDirectory(process.env), file)}' "$2"`);
+    mkdirSync(cacheDirectory(env));
+    writeFileSync(join(cacheDirectory(env), file), 'damaged');
+    expect(sha256(readLibatomic('arm64', env))).toBe(pinnedLibatomic.sha256.arm64);
+    const offline = { ...withCurl('exit 6'), XDG_CACHE_HOME: env.XDG_CACHE_HOME };
+    expect(sha256(readLibatomic('arm64', offline))).toBe(pinnedLibatomic.sha256.arm64);
+    expect(readdirSync(cacheDirectory(env))).toEqual([file]);
+  });
+
+  test('is rejected if the package has another library, and nothing is kept', () => {
+    const tree = testFolder();
+    readLibatomic('arm64', process.env);
+    execFileSync('dpkg-deb', ['--raw-extract', join(cacheDirectory(process.env), file), join(tree, 'other')]);
+    writeFileSync(join(tree, 'other/usr/aarch64-linux-gnu/lib/libatomic.so.1'), 'other');
+    execFileSync('dpkg-deb', ['--build', join(tree, 'other')]);
+    const env = withCurl(`cp '${tree}/other.deb' "$2"`);
+    expect(() => readLibatomic('arm64', env)).toThrow('pinned SHA-256');
+    expect(readdirSync(cacheDirectory(env))).toEqual([]);
+  });
+
+  test('has a notice that names the pinned version', () => {
+    expect(readFileSync('packaging/agent/LICENSE.libatomic', 'utf8')).toContain(pinnedLibatomic.version);
+  });
 });
 
 describe('--pinned-node', () => {
@@ -193,6 +233,7 @@ describe('--pinned-node', () => {
         encoding: 'utf8',
       });
       expect(digests).toContain(pinnedNode.sha256.arm64);
+      expect(digests).toContain(pinnedLibatomic.sha256.arm64);
 
       execFileSync('tar', ['-xzf', join(out, tarball('arm64')), '-C', prefix]);
       const node = join(prefix, 'lib/slipway-agent/node');

@@ -10,6 +10,7 @@ import { inspectRuntime } from '../../packaging/agent/runtime.ts';
 import { productVersion } from '../../shared/telemetry/version.ts';
 import { ManagedNode } from '../e2e/agent/managed-node.ts';
 import { afterTrial } from '../support/e2e/packaged-agent.ts';
+import { unpackNode } from '../support/pinned-node.ts';
 import { previousRelease } from '../support/previous-release.ts';
 import { cloneAt } from '../support/release-folder.ts';
 import { run } from '../support/user-shell.ts';
@@ -23,7 +24,14 @@ beforeAll(async () => {
   const checkout = join(work, 'previous');
   await cloneAt(previousRelease.commit, checkout);
   await run(checkout, 'npm', 'ci', '--ignore-scripts', '--no-audit', '--prefer-offline');
-  const flags = ['--node-license', 'LICENSE', '--out', work];
+  const flags = [
+    '--node',
+    await unpackNode(previousRelease.node, process.arch, work),
+    '--compression',
+    'gzip',
+    '--out',
+    work,
+  ];
   const printed = await run(checkout, 'npm', 'run', '--silent', 'package', '--', ...flags);
   [previousArchive = ''] = printed.split('\n');
   const runtime = inspectRuntime(process.execPath, 'LICENSE');
@@ -99,3 +107,23 @@ test('an agent reports its own version until it restarts from a downgraded packa
   expect(await node.update()).toMatchObject({ code: 0 });
   expect(readFileSync(join(node.site.directory, 'node/role'), 'utf8')).toBe('changed');
 });
+
+test.for([undefined, '/opt/a:/opt/b'])(
+  'hooks get the LD_LIBRARY_PATH %s of the unit, also after an upgrade',
+  async (original) => {
+    const node = await ManagedNode.create();
+    replacePackage(node, currentArchive);
+    const hook = `echo "\${LD_LIBRARY_PATH-undefined}" >>'${node.at('seen')}'`;
+    await node.edit({});
+    node.start({ SLIPWAY_HOOKS_ACTIVATE: hook, LD_LIBRARY_PATH: original });
+    await node.site.confirmed();
+    const release = await node.release('99.0.0');
+    expect(await upgrade(node, release)).toMatchObject({ code: 0 });
+    await node.edit({ agent_release: release, files: [{ path: 'role', content: 'changed' }] });
+    expect(await node.update()).toMatchObject({ code: 0 });
+
+    const seen = readFileSync(node.at('seen'), 'utf8').trim().split('\n');
+    expect(seen.length).toBeGreaterThan(1);
+    for (const line of seen) expect(line).toBe(String(original));
+  },
+);

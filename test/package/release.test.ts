@@ -12,6 +12,8 @@ import {
 import { join } from 'node:path';
 import { beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.ts';
+import { sha256 } from '../../packaging/agent/checksums.ts';
+import { pinnedLibatomic } from '../../packaging/agent/libatomic.ts';
 import { pinnedNode } from '../../packaging/agent/pinned-node.ts';
 import { productVersion } from '../../shared/telemetry/version.ts';
 import { testFolder } from '../support/fakes/fake-terminal.ts';
@@ -79,6 +81,23 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
     expect(project.dependencies).toMatchObject(manifest.dependencies);
   });
 
+  test.each(['amd64', 'arm64'] as const)(
+    'has an agent for %s that carries libatomic, and does not depend on it',
+    async (architecture) => {
+      const tree = testFolder();
+      const deb = `slipway-agent_${version}_${architecture}.deb`;
+      await run(folder, 'dpkg-deb', '--raw-extract', deb, join(tree, 'deb'));
+      const read = (path: string) => readFileSync(join(tree, 'deb', path));
+      expect(sha256(read('usr/lib/slipway-agent/libatomic.so.1'))).toBe(pinnedLibatomic.sha256[architecture]);
+      expect(String(read('usr/share/doc/slipway-agent/LICENSE.libatomic'))).toContain(
+        'GCC RUNTIME LIBRARY EXCEPTION',
+      );
+      expect(String(read('DEBIAN/control'))).not.toContain('atomic');
+      const rpm = `slipway-agent-${version}-1.${architecture === 'amd64' ? 'x86_64' : 'aarch64'}.rpm`;
+      expect(await run(folder, 'rpm', '--query', '--package', '--requires', rpm)).not.toContain('atomic');
+    },
+  );
+
   test('has a complete build, which a clone reuses without a compiler', async () => {
     const clone = testFolder();
     await cloneAt('HEAD', clone);
@@ -106,7 +125,9 @@ describe.skipIf(lacksTools)('the release folder (needs rpmbuild)', () => {
       .filter(({ name, dev }) => name !== '' && (!dev || ['preact', 'uplot'].includes(name)));
     const label = (each: { name: string; version: string }) => `${each.name} ${each.version}`;
     const listed = sbom.components.map(label);
-    expect(new Set(listed)).toEqual(new Set([...shipped.map(label), `node ${pinnedNode.version}`]));
+    expect(new Set(listed)).toEqual(
+      new Set([...shipped.map(label), `node ${pinnedNode.version}`, `libatomic ${pinnedLibatomic.version}`]),
+    );
 
     for (const [archive, path] of [
       [`slipway-agent-${version}-linux-amd64.tar.gz`, 'share/doc/slipway-agent/LICENSE.third-party'],

@@ -8,11 +8,13 @@ import { blockDevices } from 'systeminformation/linux/block-devices';
 import { cpu } from 'systeminformation/linux/cpu';
 import { system } from 'systeminformation/linux/system';
 import { ignoreReloadSignals } from '../../../shared/process/early-signals.ts';
+import { restoreLibraryPath } from './library-path.ts';
 import { readMachineId } from './machine-id.ts';
 import { readInterfaces } from './network-facts.ts';
 import { readOsRelease } from './os-release.ts';
 
 ignoreReloadSignals(process);
+restoreLibraryPath(process.env);
 
 /** Firmware and systeminformation use these values for "unknown". */
 const placeholders =

@@ -4,6 +4,7 @@ import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
 import { modulePath } from '../../../shared/process/module-path.ts';
 import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.ts';
+import { nodeLibraryPath } from './library-path.ts';
 import { killGroup } from './process-group.ts';
 
 export interface FactsSettings {
@@ -38,7 +39,8 @@ export function collectFacts(
 ): Promise<FactMap> {
   const facts: FactMap = new Map();
   return new Promise((resolve) => {
-    const child = spawn(program, args, { stdio: ['ignore', 'pipe', 'ignore'], detached: true });
+    const env = { ...process.env, LD_LIBRARY_PATH: nodeLibraryPath };
+    const child = spawn(program, args, { env, stdio: ['ignore', 'pipe', 'ignore'], detached: true });
     const finish = (problem?: string) => {
       clearTimeout(timer);
       child.removeAllListeners('close');

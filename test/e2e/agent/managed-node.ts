@@ -25,7 +25,7 @@ export class ManagedNode extends PackagedAgent {
     });
   }
 
-  override start(env: Readonly<Record<string, string>> = {}): void {
+  override start(env: NodeJS.ProcessEnv = {}): void {
     super.start({
       SLIPWAY_IDENTITY: identity,
       SLIPWAY_DISCOVERY: this.site.nodes,

@@ -43,7 +43,7 @@ class SigningFile {
   corrupt(): void {
     const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
     const prime = Buffer.from(privateKey.export({ format: 'jwk' }).p ?? '', 'base64url');
-    // Node.js 24 checks the primes of a JWK, but not those in DER.
+    // Node.js checks the primes of a JWK, but not those in DER.
     const der = privateKey.export({ format: 'der', type: 'pkcs8' });
     const last = der.indexOf(prime) + prime.length - 1;
     der.writeUInt8(der.readUInt8(last) & 0xfe, last);

@@ -77,7 +77,7 @@ export class PackagedAgent {
     return { version, amd64: archive, arm64: archive };
   }
 
-  start(env: Readonly<Record<string, string>> = {}): void {
+  start(env: NodeJS.ProcessEnv = {}): void {
     const child = spawn(join(this.prefix, 'bin/slipway-agent'), this.#args, {
       env: { ...process.env, SLIPWAY_EXIT_AFTER_UPGRADE: 'true', ...env },
     });
