@@ -13,7 +13,7 @@ RUN npm ci --omit=dev --ignore-scripts --no-audit --no-fund && npm cache clean -
 FROM dependencies AS build
 COPY . .
 # Reuses the checkout's dist/ if it was built from exactly these sources.
-RUN node packaging/build/is-current.js || { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }
+RUN node packaging/build/is-current.ts || { npm ci --ignore-scripts --no-audit --no-fund && npm run build; }
 RUN sh deploy/containers/assemble.sh /image
 
 FROM node:26-bookworm-slim AS runtime

@@ -5,7 +5,7 @@ import { cpSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { type BundledPackage, bundledPackages, thirdPartyNotices } from './bundled-packages.ts';
 import { bundleDashboard } from './dashboard.ts';
 import { bundlePrograms } from './programs.ts';
-import { sourceDigest, writeStamp } from './stamp.js';
+import { sourceDigest, writeStamp } from './stamp.ts';
 
 // Taken first, so that an edit during the build makes the result stale.
 const sources = sourceDigest();

@@ -16,8 +16,8 @@ function builtCheckout() {
   for (const folder of ['cli', 'client', 'services', 'shared', 'packaging/build', 'dist'])
     write(`${folder}/a`, '');
   const stamp = 'import(process.argv[1]).then((stamp) => stamp.writeStamp(stamp.sourceDigest()))';
-  expect(succeeds('--eval', stamp, resolve('packaging/build/stamp.js'))).toBe(true);
-  return { at, write, isCurrent: () => succeeds(resolve('packaging/build/is-current.js')) };
+  expect(succeeds('--eval', stamp, resolve('packaging/build/stamp.ts'))).toBe(true);
+  return { at, write, isCurrent: () => succeeds(resolve('packaging/build/is-current.ts')) };
 }
 
 test("a build stays current after a change to a test or a page, and beside an editor's lock", () => {

@@ -85,8 +85,6 @@ function hashVerifyingCredentials(
       timeoutMs: handshakeMs,
       // The hash check replaces issuer verification. No SNI is sent, because nodes are dialled by IP address.
       tls: { secureContext: secureContextFor(clientCertificate?.current), rejectUnauthorized: false },
-      // Taking the certificate is safe: grpc-js reads it only if an issuer verified it, which never happens
-      // here.
       verify: (secured) => verify(certificateSha256(peerCertificate(secured))),
     }),
   );

@@ -4,11 +4,9 @@ import { execFileSync, spawn } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as wait } from 'node:timers/promises';
-import { pathToFileURL } from 'node:url';
 import { projectRoot } from '../../../cli/files/project-root.ts';
 import { sitePaths } from '../../../cli/site/file-table.ts';
-import type { buildPackages } from '../../../packaging/agent/archives.ts';
-import { inspectRuntime } from '../../../packaging/agent/runtime.ts';
+import { run } from '../../support/user-shell.ts';
 import type { BenchOptions } from '../options.ts';
 import { trafficTo } from '../process/traffic.ts';
 import { privateMiB } from '../process/usage.ts';
@@ -99,19 +97,12 @@ async function runSide(
   };
 }
 
-/** Builds the checkout's .tar.gz with the running Node.js, unpacks it, and returns its prefix. */
+/** Builds the checkout's .tar.gz with its pinned Node.js, unpacks it, and returns its prefix. */
 async function installAgent(checkout: string, outputDirectory: string): Promise<string> {
-  const packaging: { buildPackages: typeof buildPackages } = await import(
-    pathToFileURL(join(checkout, 'packaging/agent/archives.ts')).href
-  );
-  // The package is not distributed, so any license file will do.
-  const runtime = inspectRuntime(process.execPath, join(checkout, 'LICENSE'));
-  const [tarball = ''] = await packaging.buildPackages({
-    runtime,
-    version: '0.0.0',
-    outputDirectory,
-    formats: ['tar'],
-  });
+  const flags = ['--pinned-node', '--compression', 'gzip', '--out', outputDirectory];
+  const paths = await run(checkout, 'npm', 'run', '--silent', 'package', '--', ...flags);
+  const suffix = `${process.arch === 'x64' ? 'amd64' : process.arch}.tar.gz`;
+  const tarball = paths.split('\n').find((path) => path.endsWith(suffix)) ?? '';
   const prefix = join(outputDirectory, 'usr');
   mkdirSync(prefix);
   execFileSync('tar', ['-xf', tarball, '-C', prefix]);
