@@ -1,6 +1,8 @@
 // Creates CA and leaf certificates for tests, including invalid ones.
 
 import { webcrypto } from 'node:crypto';
+import { AsnConvert, OctetString } from '@peculiar/asn1-schema';
+import * as schema from '@peculiar/asn1-x509';
 import {
   AuthorityKeyIdentifierExtension,
   BasicConstraintsExtension,
@@ -69,9 +71,9 @@ export async function makeCertificate(options: TestCertificateOptions = {}): Pro
     options.keys ??
     ((await webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])) as CryptoKeyPair);
   const names = [
-    ...(options.uris ?? []).map((value) => ({ type: 'url' as const, value })),
-    ...(options.dns ?? []).map((value) => ({ type: 'dns' as const, value })),
-    ...(options.ips ?? []).map((value) => ({ type: 'ip' as const, value })),
+    ...(options.uris ?? []).map((value) => new schema.GeneralName({ uniformResourceIdentifier: value })),
+    ...(options.dns ?? []).map((value) => new schema.GeneralName({ dNSName: value })),
+    ...(options.ips ?? []).map((value) => new schema.GeneralName({ iPAddress: value })),
   ];
   const subject = `CN=${options.name ?? 'test'}`;
   const issuer = options.issuer && new X509Certificate(options.issuer.certificatePem);
@@ -94,7 +96,7 @@ export async function makeCertificate(options: TestCertificateOptions = {}): Pro
             await SubjectKeyIdentifierExtension.create(keys.publicKey),
             await AuthorityKeyIdentifierExtension.create(issuerKey),
           ]),
-      ...(names.length > 0 ? [new SubjectAlternativeNameExtension(names)] : []),
+      ...(names.length > 0 ? [alternativeNames(names)] : []),
       ...(options.usages
         ? [new ExtendedKeyUsageExtension(options.usages.map((usage) => usageIds[usage]))]
         : []),
@@ -115,4 +117,11 @@ export async function makeCertificate(options: TestCertificateOptions = {}): Pro
 /** Creates a CA certificate. */
 export function makeAuthority(options: Omit<TestCertificateOptions, 'ca'> = {}): Promise<TestCertificate> {
   return makeCertificate({ name: 'test CA', ...options, ca: true });
+}
+
+/** Encodes the extension with the layer below the X.509 library, because the library refuses a name that is not ASCII. */
+function alternativeNames(names: schema.GeneralName[]): Extension {
+  const extnValue = new OctetString(AsnConvert.serialize(new schema.GeneralNames(names)));
+  const extension = new schema.Extension({ extnID: schema.id_ce_subjectAltName, extnValue });
+  return new SubjectAlternativeNameExtension(AsnConvert.serialize(extension));
 }

@@ -11,7 +11,7 @@ import { openTestStores } from '../store-suite.ts';
 import { temporaryDirectory } from '../temporary-directory.ts';
 import { Receiver } from './receiver.ts';
 
-export const timeoutMs = 59_000;
+const timeoutMs = 59_000;
 
 export async function deliver(stores: Stores, receiver: Receiver, settings: object = {}) {
   const delays: number[] = [];
