@@ -4,9 +4,11 @@ import { spawnSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
 
+/** The limits of one download. */
 export const maxBytes = 256 * 2 ** 20;
 export const maxSeconds = 900;
 
+/** Returns the directory that keeps the downloads between builds. It may not exist yet. */
 export function cacheDirectory(env: NodeJS.ProcessEnv): string {
   return resolve(env.XDG_CACHE_HOME || resolve(homedir(), '.cache'), 'slipway');
 }

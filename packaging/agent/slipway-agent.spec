@@ -10,7 +10,7 @@ Name: slipway-agent
 Version: %{agent_version}
 Release: 1
 Summary: Slipway provisioning agent
-License: Apache-2.0
+License: Apache-2.0 AND GPL-3.0-or-later WITH GCC-exception-3.1
 AutoReqProv: no
 Requires: %{agent_requires}
 

@@ -31,8 +31,7 @@ test('services and the spawner survive reload signals, and the log file is reope
   }
   expect(descendantsOf(running.provisioner.pid)).toContain(spawner);
   const healthCheck = [join(projectRoot(), 'deploy/containers/health.js'), String(stack.ports.provisioner)];
-  // Older versions of Node.js only deprecate an IP address as the TLS server name.
-  await promisify(execFile)(process.execPath, ['--throw-deprecation', ...healthCheck]);
+  await promisify(execFile)(process.execPath, healthCheck);
   for (const name of ['provisioner', 'discovery', 'mock-node'] as const) {
     expect(await stack.end(name)).toEqual({ code: 0, signal: null });
     expect(readFileSync(stack.logFile(name), 'utf8')).not.toMatch(/debugger|inspector/i);

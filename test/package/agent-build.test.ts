@@ -142,6 +142,16 @@ describe.skipIf(lacks('dpkg-deb'))('libatomic (needs dpkg-deb)', () => {
     expect(readdirSync(cacheDirectory(env))).toEqual([]);
   });
 
+  test('names dpkg-deb if that is missing, and downloads nothing', async () => {
+    const cache = testFolder();
+    const flags = ['--node-license', 'LICENSE', '--out', testFolder()];
+    expect(await runPackage(flags, { PATH: testFolder(), XDG_CACHE_HOME: cache })).toMatchObject({
+      code: 1,
+      stderr: expect.stringContaining('dpkg-deb is not installed'),
+    });
+    expect(readdirSync(cache)).toEqual([]);
+  });
+
   test('has a notice that names the pinned version', () => {
     expect(readFileSync('packaging/agent/LICENSE.libatomic', 'utf8')).toContain(pinnedLibatomic.version);
   });

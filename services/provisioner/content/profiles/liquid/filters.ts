@@ -45,7 +45,7 @@ export function adaptFilters(liquid: Liquid): void {
       if (empty && !nilFilters.test(name)) throw empty.error;
       if (!arithmeticFilters.has(name)) return handler.apply(this, values);
       for (const operand of operandsOf(name, values, this.context)) checkNumber(name, operand);
-      // Liquid would read only the integer at the start of text such as ".5" or "1e3". Its `sum` reads all of it.
+      // Liquid would read only the integer at the start of text such as ".5" or "1e3". Only `sum` converts with Number.
       const numbers = name === 'sum' ? values : values.map((value) => Number(toValue(value)));
       const result: unknown = toValueSync(handler.apply(this, numbers as typeof values));
       if (Number.isFinite(result)) return result;
