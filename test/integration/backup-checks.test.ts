@@ -10,7 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { basename, join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, onTestFinished, test } from 'vitest';
 import { createApp } from '../../services/provisioner/app.ts';
 import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
@@ -77,7 +77,7 @@ test('checks an encrypted backup without an identity, and without a temporary di
   const { root, site } = await siteWithStoredSecret();
   const directory = join(root, 'backups');
   mkdirSync(directory);
-  const recipient = await identityToRecipient(await generateIdentity());
+  const recipient = await identityToRecipient(await generateX25519Identity());
   const argv = ['backup', join(directory, 'b'), '--force', '--site', site, '--recipient', recipient];
   const backUp = () => slipway(argv, { env: { HOME: root, TMPDIR: join(root, 'absent') }, now: new Date() });
   expect((await backUp()).code).toBe(0);

@@ -1,6 +1,6 @@
 // Runs `init --production --systemd` and `restore --systemd` on a machine with systemd.
 
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { projectRoot } from '../../cli/files/project-root.ts';
 import { Container, docker } from './container.ts';
@@ -32,7 +32,7 @@ test('init returns when the services answer, and opens the new store', async () 
 
 test("the guide's timer writes a backup that passes the dry run", async () => {
   const block = blocksOf(projectRoot(), 'docs/guides/back-up-and-restore.md');
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   await site.writeFile('/srv/backup.key', identity);
   await site.writeFile('/srv/backup.recipients', await identityToRecipient(identity));
   for (const unit of ['slipway-backup.service', 'slipway-backup.timer'])

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { Encrypter, generateIdentity, identityToRecipient } from 'age-encryption';
+import { Encrypter, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { siteToBackUp, storesOf } from '../../../test/support/backup-suite.ts';
 import { snapshot } from '../../../test/support/directory-snapshot.ts';
@@ -16,7 +16,7 @@ async function siteWithKey() {
   await (await storesOf(fixture.site)).close();
   // Several chunks of the age format.
   writeFileSync(join(fixture.site, 'large'), randomBytes(200_000));
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   const keyFile = join(fixture.root, 'key.txt');
   writeFileSync(keyFile, `${identity}\n`);
   return { ...fixture, keyFile, recipient: await identityToRecipient(identity) };
@@ -39,7 +39,7 @@ test('creates nothing for a missing or wrong identity, or a damaged file', async
   await ok('backup', file, '--recipient', recipient);
   const good = readFileSync(file);
   const wrongKey = join(root, 'wrong.txt');
-  writeFileSync(wrongKey, await generateIdentity());
+  writeFileSync(wrongKey, await generateX25519Identity());
   const firstChunkEnd = good.indexOf('\n', good.indexOf('\n--- ') + 1) + 1 + 16 + (64 << 10) + 16;
   const cases: [Buffer, string[], string][] = [
     [good, [], 'it is encrypted; pass'],

@@ -1,13 +1,13 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateHybridIdentity, generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateHybridIdentity, generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect, test } from 'vitest';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { UsageError } from '../../command-error.ts';
 import { mixedRecipientsWarning, readIdentities, readRecipients } from './age-keys.ts';
 
-const identity = await generateIdentity();
-const otherIdentity = await generateIdentity();
+const identity = await generateX25519Identity();
+const otherIdentity = await generateX25519Identity();
 const recipient = await identityToRecipient(identity);
 const otherRecipient = await identityToRecipient(otherIdentity);
 const terminal = { env: {}, readInput: async () => identity };
@@ -56,7 +56,7 @@ test.each([
 
 test('accepts 100 recipients, and no more', async () => {
   const all = await Promise.all(
-    Array.from({ length: 101 }, () => generateIdentity().then(identityToRecipient)),
+    Array.from({ length: 101 }, () => generateX25519Identity().then(identityToRecipient)),
   );
   expect(await readRecipients({ recipient: all.slice(1) }, terminal)).toHaveLength(100);
   await expectRefusal(readRecipients({ recipient: all }, terminal), 'the limit is 100');

@@ -6,14 +6,14 @@ import {
   armor,
   Encrypter,
   generateHybridIdentity,
-  generateIdentity,
+  generateX25519Identity,
   identityToRecipient,
 } from 'age-encryption';
 import { expect, test } from 'vitest';
 import type { Chunks } from '../../files/streams.ts';
 import { decrypt, encrypt, isEncrypted, isEncryptedBackup } from './encryption.ts';
 
-const identity = await generateIdentity();
+const identity = await generateX25519Identity();
 const recipient = await identityToRecipient(identity);
 const chunkBytes = 64 << 10;
 const tagBytes = 16;
@@ -37,13 +37,13 @@ test('lets each recipient decrypt, also a post-quantum one', async () => {
   const hybrid = await generateHybridIdentity();
   const file = await encrypted(Buffer.from('a'), [recipient, await identityToRecipient(hybrid)]);
   for (const each of [identity, hybrid])
-    expect(String(await decrypted(file, [await generateIdentity(), each]))).toBe('a');
+    expect(String(await decrypted(file, [await generateX25519Identity(), each]))).toBe('a');
 });
 
 test('distinguishes a missing identity, a wrong one and a passphrase', async () => {
   const file = await encrypted(Buffer.from('a'));
   await expect(decrypted(file, [])).rejects.toMatchObject({ reason: 'NO_IDENTITY' });
-  await expect(decrypted(file, [await generateIdentity()])).rejects.toMatchObject({
+  await expect(decrypted(file, [await generateX25519Identity()])).rejects.toMatchObject({
     reason: 'WRONG_IDENTITY',
   });
   const encrypter = new Encrypter();

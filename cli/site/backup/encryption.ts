@@ -1,6 +1,6 @@
 // Encrypts and decrypts a backup's stream in the age format. The library is loaded on first use.
 
-import type { Identity, Stanza } from 'age-encryption';
+import type { Identity, Recipient, Stanza } from 'age-encryption';
 import { isArmored, removeArmor } from '../../files/age-armor.ts';
 import { type Chunks, peek, toWebStream } from '../../files/streams.ts';
 
@@ -10,7 +10,7 @@ const versionLine = 'age-encryption.org/v1\n';
  * format requires readers to ignore a stanza of an unknown type.
  */
 const markerType = 'slipway-backup';
-// The library has no limit. This one fits 100 post-quantum recipients.
+// This is lower than the library's limit, and fits 100 post-quantum recipients.
 /** The age header of an encrypted backup. @limit commands `restore` fails and changes nothing. */
 const maxHeaderBytes = 256 << 10;
 const formatBytes = 1_024;
@@ -40,9 +40,19 @@ export function isEncryptedBackup(start: Buffer): boolean {
 /** @throws Error if a recipient is invalid */
 export async function* encrypt(source: Chunks, recipients: readonly string[]): Chunks {
   const age = await import('age-encryption');
+  // The library exports no parser of recipients, so they are read from a private field.
+  const parser = new age.Encrypter();
+  for (const recipient of recipients) parser.addRecipient(recipient);
+  const parsed: readonly Recipient[] = Reflect.get(parser, 'recipients');
   const encrypter = new age.Encrypter();
-  encrypter.addRecipient({ wrapFileKey: () => [new age.Stanza([markerType], new Uint8Array())] });
-  for (const recipient of recipients) encrypter.addRecipient(recipient);
+  // One recipient returns all the stanzas. A separate marker would count as post-quantum, which the library refuses to
+  // mix with a classic key.
+  encrypter.addRecipient({
+    wrapFileKey: async (fileKey) => {
+      const stanzas = await Promise.all(parsed.map((each) => each.wrapFileKey(fileKey)));
+      return [new age.Stanza([markerType], new Uint8Array()), ...stanzas.flat()];
+    },
+  });
   for await (const chunk of await encrypter.encrypt(toWebStream(source))) yield asBuffer(chunk);
 }
 

@@ -2,7 +2,7 @@
 
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { generateIdentity, identityToRecipient } from 'age-encryption';
+import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { expect } from 'vitest';
 import { parse } from 'yaml';
 import { siteToBackUp } from '../backup-suite.ts';
@@ -23,7 +23,7 @@ export async function productionSite(url?: string) {
   const { root, site, run, ok } = fixture;
   await ok('context', 'add', 'prod', '--force', '--provisioner', fixture.address, ...tlsFlags(site));
   const keyFile = join(root, 'backup.key');
-  const identity = await generateIdentity();
+  const identity = await generateX25519Identity();
   writeFileSync(keyFile, identity);
   const profile = { name: 'web', match: { identity: 'web.*' }, certificate: { directory: 'tls' } };
   writeFileSync(join(site, 'profiles.yaml'), JSON.stringify({ profiles: [profile] }));
