@@ -122,10 +122,6 @@ export function warnAboutNodes(
   const selectedPlans = selected.flatMap(({ identity }) => plans.get(identity) ?? []);
   for (const text of blockedPortWarnings(selectedPlans)) warnOnce(terminal, text);
   warn(
-    'the new /etc/hostname can make an older agent delete its keys; first upgrade the agent of',
-    planned(selected, ({ effects }) => effects?.mayLoseIdentity === true),
-  );
-  warn(
     'slipway plan predicts a failure for',
     planned(selected, (plan) => sectionOf(plan) === PlanResult.FAILED),
   );

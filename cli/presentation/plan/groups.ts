@@ -180,14 +180,6 @@ export function effectNotes(node: NodePlan): string[] {
     notes.push(
       `Warning: no hook could undo the new service ${printable(name)} if it cut the node off. If it affects the network, give it a deactivate hook.`,
     );
-  if (effects.mayLoseIdentity)
-    notes.push(
-      "Warning: the agent is too old to keep the node's name and keys when /etc/hostname changes. Upgrade it first, unless its settings have an identity.",
-    );
-  if (effects.lacksReconnectCheck)
-    notes.push(
-      'The agent is too old to roll back an update that cuts it off, so it is updated without that check.',
-    );
   return notes;
 }
 

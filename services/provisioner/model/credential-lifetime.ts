@@ -1,8 +1,8 @@
 // Finds a node's known credentials, and rates them by their faults and by how much of their lifetime has passed.
 
 import { type Credential, earliestExpiry } from '../../../shared/model/installation.ts';
-import { isEstimate } from './compat/older-agents.ts';
 import { type CredentialFault, faultOf } from './node-condition.ts';
+import { isEstimate } from './node-credentials.ts';
 import { installedRun, type NodeRecord, type RecordedUpdate } from './node-record.ts';
 import { createdAt } from './run-id.ts';
 

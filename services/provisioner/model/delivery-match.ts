@@ -9,23 +9,17 @@ import {
   type Installation,
 } from '../../../shared/model/installation.ts';
 import { withAgentState } from './agent-upgrade.ts';
-import {
-  inferCredentials,
-  isEstimate,
-  lastKnownDelivery,
-  mayBePrunedRenewal,
-  type NodeCredentials,
-} from './compat/older-agents.ts';
 import { configurationIdOf, credentialIdsOf, type Delivery, hasKnownFiles } from './delivery.ts';
 import { describeCredentials, type IssuedCertificate } from './issued-certificate.ts';
 import { isRenewable } from './node-condition.ts';
+import { inferCredentials, isEstimate, type NodeCredentials } from './node-credentials.ts';
 import { installedRun, lastDeliveredRun, type NodeRecord, type RecordedInstallation } from './node-record.ts';
 
 /** What a node says that it has. */
 export interface NodeReport {
   /** The last run that it has activated. */
   readonly runId: RunId;
-  /** Undefined if its agent does not read its files. */
+  /** Undefined if the report omits it. */
   readonly installation?: Installation | undefined;
 }
 
@@ -37,8 +31,6 @@ export interface DeliveryMatch
   readonly lastDelivered: RunId;
   /** The newest delivery of that configuration, whose names and claims the node may have. Undefined if it is lost. */
   readonly granted: Delivery | undefined;
-  /** For an older agent whose configuration is unknown: the one that it has if the store lost only renewals. */
-  readonly lastKnown: Delivery | undefined;
   readonly isRefused: boolean;
   /** The profile that last configured the node. Empty if the helper did, and undefined if no delivery shows it. */
   readonly profile: string | undefined;
@@ -68,7 +60,6 @@ export function matchDeliveries(
     installed,
     lastDelivered,
     granted: newestOf(lastDelivered),
-    lastKnown: lastDelivered === configurationId ? lastKnownDelivery(node, installed, stored) : undefined,
     profile: [...stored, installed, newestOf(lastDelivered)].findLast((each) => each && hasKnownFiles(each))
       ?.profile,
     runsOtherAgent: report.installation && withAgentState(report.installation).runsOtherAgent,
@@ -124,8 +115,11 @@ function isLater(stored: readonly Delivery[], node: NodeCredentials, id: RunId, 
   const own = stored.find((each) => configurationIdOf(each) === id);
   const others = stored.filter((each) => configurationIdOf(each) === than);
   const [other] = others;
-  if (own === undefined || other === undefined || !hasKnownFiles(own))
-    return id > than && !mayBePrunedRenewal(node, id, others);
+  if (own === undefined || other === undefined || !hasKnownFiles(own)) {
+    // Until the node names its configuration, its run may be a renewal of the other one whose delivery was pruned.
+    const mayBeRenewal = node.source !== 'FILES' && others.some(({ runId }) => runId > id);
+    return id > than && !mayBeRenewal;
+  }
   // The renewal of an old configuration is stored after the newer ones.
   return own.runId === id && stored.indexOf(own) > stored.indexOf(other);
 }

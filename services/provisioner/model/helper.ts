@@ -5,6 +5,7 @@ import type { Identity } from '../../../shared/model/identity.ts';
 import type { NamedSecret, NodeDirectory, NodeFile, SecretUse } from '../../../shared/model/node-files.ts';
 import type { Secret } from '../../../shared/trust/secret.ts';
 import type { ServerPermissions } from '../../../shared/trust/server-token.ts';
+import { isOldAgent } from './agent-support.ts';
 import type { CertificateRequest } from './certificate-request.ts';
 import type { Inventory } from './inventory.ts';
 import type { VerifiedJoin } from './join.ts';
@@ -37,14 +38,7 @@ export interface HelperInput extends NodeSupport {
 
 /** The features that a node announces. They are kept for plans and dry runs; the helper does not receive them. */
 export interface NodeSupport {
-  readonly nodeSupportsFiles?: boolean | undefined;
-  readonly nodeSupportsDirectories?: boolean | undefined;
-  readonly nodeSupportsCertificates?: boolean | undefined;
-  readonly nodeSupportsNamedCertificates?: boolean | undefined;
-  readonly nodeSupportsSecrets?: boolean | undefined;
-  readonly nodeSupportsEcKeys?: boolean | undefined;
-  readonly nodeChecksReconnect?: boolean | undefined;
-  readonly nodeKeepsIdentity?: boolean | undefined;
+  readonly nodeHasOldAgent?: boolean | undefined;
   readonly nodeIsManaged?: boolean | undefined;
   /** Null if the agent cannot replace itself. */
   readonly nodeArchitecture?: Architecture | null | undefined;
@@ -55,14 +49,7 @@ export interface NodeSupport {
 /** `enrolment` is set before the ENROL step runs. That is enough, because a failed ENROL ends the run. */
 export function supportOf({ features, enrolment }: NodeDescription): NodeSupport {
   return {
-    nodeSupportsFiles: features.files,
-    nodeSupportsDirectories: features.directories === true,
-    nodeSupportsCertificates: features.certificates === true,
-    nodeSupportsNamedCertificates: features.namedCertificates === true,
-    nodeSupportsSecrets: features.secrets === true,
-    nodeSupportsEcKeys: features.ecKeys === true,
-    nodeChecksReconnect: features.reconnectCheck,
-    nodeKeepsIdentity: features.keepsIdentity,
+    nodeHasOldAgent: isOldAgent(features),
     nodeIsManaged: features.managed === true,
     nodeArchitecture: features.architecture ?? null,
     nodeIsEnrolled: enrolment !== undefined,

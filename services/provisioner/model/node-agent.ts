@@ -26,19 +26,13 @@ export interface NodeFeatures {
   readonly ed25519: boolean;
   readonly pki: boolean;
   readonly upgrades: boolean;
-  readonly files: boolean;
-  readonly directories?: boolean | undefined;
-  readonly certificates?: boolean | undefined;
   readonly updates?: boolean | undefined;
   readonly installation?: boolean | undefined;
   readonly originals?: boolean | undefined;
-  readonly namedCertificates?: boolean | undefined;
-  readonly secrets?: boolean | undefined;
   readonly secretValues?: boolean | undefined;
   readonly managed?: boolean | undefined;
   readonly reconnectCheck?: boolean | undefined;
   readonly attributeResets?: boolean | undefined;
-  readonly keepsIdentity?: boolean | undefined;
   readonly ecKeys?: boolean | undefined;
   readonly downloads?: boolean | undefined;
   /** Set if the agent can replace itself. */

@@ -8,8 +8,8 @@ import {
   isBroken,
   isNotYetValid,
 } from '../../../shared/model/installation.ts';
-import { isEstimate } from './compat/older-agents.ts';
 import { hasUncertainFiles, uncertainFilesMessage } from './failed-update.ts';
+import { isEstimate } from './node-credentials.ts';
 import { isWithin } from './node-past.ts';
 import { type Assessment, installedRun, type NodeRecord, type RenewalFailure } from './node-record.ts';
 

@@ -136,6 +136,8 @@ export interface Assessment {
   readonly isBlocked?: true | undefined;
   /** Set if the node's profile defers it. `message` is then the profile's reason. */
   readonly isFrozen?: true | undefined;
+  /** Set if the node's agent is too old for any configuration but its own upgrade. */
+  readonly hasOldAgent?: true | undefined;
   /** The node's failed update, if the site would now deliver other content. */
   readonly supersedes?: RunId | undefined;
   /** If undefined, every change of the site causes another evaluation. */
@@ -167,8 +169,6 @@ export interface RenewalFailure
   readonly attempts: number;
   /** How often it has failed in a group since it last failed alone. Older releases did not store it. */
   readonly groupAttempts?: number | undefined;
-  /** How often an older agent has rejected it. See `countRejections`. */
-  readonly rejections?: number | undefined;
   /** True if the node or a CA rotation asked for the renewal before the credential was due. */
   readonly wasRequested?: boolean | undefined;
 }
@@ -179,8 +179,6 @@ export interface WaitingRenewal {
   readonly since: number;
   /** When the credential is overdue. */
   readonly until: number;
-  /** True if the wait must be decided again when the node asks for a renewal. */
-  readonly endsOnRequest?: true | undefined;
 }
 
 /** An upgrade that a run's reply requested while `features.upgrades` was off. */

@@ -1,7 +1,6 @@
 // Detects that a node has lost its profile, or that an update would remove its certificates.
 
-import type { CredentialId } from '../../../shared/model/installation.ts';
-import { likelyIds } from './compat/older-agents.ts';
+import { type CredentialId, credentialId } from '../../../shared/model/installation.ts';
 import { continuedCertificates, credentialIdsOf, type Delivery } from './delivery.ts';
 import type { DeliveryMatch } from './delivery-match.ts';
 import type { NodeRecord } from './node-record.ts';
@@ -28,7 +27,7 @@ export function removedCertificates(
   match: DeliveryMatch,
   next: Pick<Delivery, 'credentials'>,
 ): CredentialId[] {
-  const terms = (match.installed ?? match.lastKnown ?? match.granted)?.credentials;
+  const terms = (match.installed ?? match.granted)?.credentials;
   const remaining = [...credentialIdsOf(next.credentials), ...continuedCertificates(terms, next.credentials)];
-  return likelyIds(match, terms).filter((id) => !remaining.includes(id));
+  return match.credentials.map(credentialId).filter((id) => !remaining.includes(id));
 }

@@ -2,8 +2,8 @@
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.ts';
 import type { Approval } from './ca-approvals.ts';
-import { isEstimate, type NodeCredentials } from './compat/older-agents.ts';
 import { type CredentialFault, faultOf, isRenewable } from './node-condition.ts';
+import { isEstimate, type NodeCredentials } from './node-credentials.ts';
 
 export type RenewalCause = CredentialFault | 'CA_ROTATED' | 'DUE' | 'REQUESTED';
 
@@ -21,8 +21,6 @@ export interface RenewalSite {
 export interface RenewalFacts {
   readonly node: NodeCredentials;
   readonly site: RenewalSite;
-  /** Undefined in a run. */
-  readonly checkIn?: { readonly renewalDue: boolean };
   /** Unix milliseconds, by the provisioner's clock. */
   readonly now: number;
 }
@@ -38,9 +36,9 @@ export function causeOf(credentials: readonly Credential[], facts: RenewalFacts)
   return credentials.some((each) => isRenewable(each, facts.now)) ? 'DUE' : 'REQUESTED';
 }
 
-export function lacksApprovedCa(credential: Credential, { node, site, checkIn }: RenewalFacts): boolean {
-  // Only a new delivery shows the CAs of an estimate, and the node's request causes one anyway.
-  if (isEstimate(node)) return !checkIn?.renewalDue && Object.keys(site.approvedCas).length > 0;
+export function lacksApprovedCa(credential: Credential, { node, site }: RenewalFacts): boolean {
+  // An estimate shows no CAs, so the node's own report decides.
+  if (isEstimate(node)) return false;
   const { kind, state, authority, issuedAt = Number.POSITIVE_INFINITY } = credential;
   const approval = site.approvedCas[kind];
   if (approval === undefined || approval.authority === authority) return false;

@@ -16,10 +16,8 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from './certificate-request.ts';
-import { guessTerms } from './compat/older-agents.ts';
 import { type CredentialTerms, credentialIdsOf, type Delivery, hasKnownFiles, termsOf } from './delivery.ts';
 import type { DeliveryMatch } from './delivery-match.ts';
-import type { RenewalFailure } from './node-record.ts';
 
 export interface RenewalTerms {
   readonly terms: CredentialTerms;
@@ -28,18 +26,10 @@ export interface RenewalTerms {
 }
 
 /** Returns the terms of the node's credentials. Those of a credential that is no longer granted stay as they were installed. */
-export function renewalTerms(
-  match: DeliveryMatch,
-  grant: Delivery,
-  failures: readonly RenewalFailure[],
-): RenewalTerms {
-  const { installed, lastKnown } = match;
+export function renewalTerms(match: DeliveryMatch, grant: Delivery): RenewalTerms {
+  const { installed } = match;
   if (installed !== undefined && hasKnownFiles(installed))
     return withGrant(installed.credentials, grant.credentials);
-  if (lastKnown !== undefined && guessTerms(failures) === 'LAST_KNOWN') {
-    const { terms, grantedIds } = withGrant(lastKnown.credentials, grant.credentials);
-    return { terms: { ...terms, serverClaims: lastKnown.credentials.serverClaims }, grantedIds };
-  }
   return atReportedPaths(match, grant);
 }
 

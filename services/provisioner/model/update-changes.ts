@@ -2,7 +2,6 @@
 
 import type { Credential, CredentialKind } from '../../../shared/model/installation.ts';
 import { type CredentialId, credentialId } from '../../../shared/model/installation.ts';
-import { keepableCredentials } from './compat/older-agents.ts';
 import {
   continuedCertificates,
   coversAgentRelease,
@@ -58,7 +57,7 @@ export function changesOf(
   for (const each of credentials)
     if (each.terms && termsOf(digests, credentialId(each)))
       digests[partNameOf(credentialId(each))] = each.terms;
-  // Older releases stored no digest of a profile's supplied certificate, and an upgrade must not make its node outdated.
+  // A delivery that an older release stored has no digest of a profile's supplied certificate. That must not make its node outdated.
   const supplied = context.next.digests[partNames.HELPER_CERTIFICATE];
   if (installed?.credentials.helperSigns && supplied)
     digests[partNames.HELPER_CERTIFICATE] ??= installed.profile ? supplied : '';
@@ -92,7 +91,7 @@ export function changedPaths({ added = [], changed = [], removed = [] }: Partial
 /** Returns the issued certificates that are sound and unchanged. */
 export function keptCertificates(match: DeliveryMatch, context: UpdateContext): Credential[] {
   const { installed } = match;
-  return keepableCredentials(match).filter((credential) => {
+  return match.credentials.filter((credential) => {
     const id = credentialId(credential);
     const { kind, state, terms = installed && termsOf(installed.digests, id) } = credential;
     if (kind === 'SERVER_TOKEN' || state !== 'INTACT' || isUnsound(credential, context)) return false;

@@ -70,27 +70,19 @@ export function toNodeDescription(reply: IdentifyResponse, certificateSha256 = '
   checkLength(reply.challenge, challengeBytes, 'challenge');
   const version = checkVersion(reply.version);
   const { challenge, provisioning } = reply;
-  const { jwt = false, ed25519 = false, pki = false, upgrades = false, files = false } = reply.features ?? {};
-  const { directories, certificates, updates, installation, originals, namedCertificates, secrets } =
-    reply.features ?? {};
+  const { jwt = false, ed25519 = false, pki = false, upgrades = false } = reply.features ?? {};
   const features = {
     jwt,
     ed25519,
     pki,
     upgrades,
-    files,
-    directories,
-    certificates,
-    updates,
-    installation,
-    originals,
-    namedCertificates,
-    secrets,
+    updates: reply.features?.updates,
+    installation: reply.features?.installation,
+    originals: reply.features?.originals,
     secretValues: reply.features?.secretValues,
     managed: reply.features?.managed,
     reconnectCheck: reply.features?.reconnectCheck,
     attributeResets: reply.features?.attributeResets,
-    keepsIdentity: reply.features?.keepsIdentity,
     ecKeys: reply.features?.ecKeys,
     downloads: reply.features?.downloads,
     architecture: architectures.find((each) => each === reply.features?.architecture),

@@ -1,7 +1,6 @@
 // Pure functions that decide a run's next action from the helper's reply.
 
 import type { ManagedSettings } from '../../../../shared/agent/state/managed-settings.ts';
-import { ignoreErrors } from '../../../../shared/errors.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
 import { clip } from '../../../../shared/text.ts';
 import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.ts';
@@ -12,6 +11,7 @@ import { TrustError } from '../../../../shared/trust/trust-error.ts';
 import type { CertificateGuard } from '../../content/certificates/certificate-guard.ts';
 import type { IssueFailure, Issuer } from '../../content/certificates/issuer.ts';
 import { type ExpiryRule, serverClaimsOf } from '../../content/tokens/server-claims.ts';
+import { isOldRelease, oldAgentMessage, oldestAgent } from '../../model/agent-support.ts';
 import type { HelperReply, NodeSupport } from '../../model/helper.ts';
 import { maxConsecutiveUpgrades } from '../../model/node-past.ts';
 import { type Outcome, refusalReason } from '../../model/outcome.ts';
@@ -97,6 +97,11 @@ interface ConfigurationRefusal {
   readonly message: string;
 }
 
+interface Recipient extends NodeSupport {
+  /** True if the node is sent only new credentials. */
+  readonly isRenewal?: boolean;
+}
+
 const maxMessageBytes = 2_048;
 
 export type DecisionFailure =
@@ -157,34 +162,28 @@ export function whyNotUpdatable(
 /** Returns the reason why the reply cannot be sent to the node, or undefined if it can. An unknown feature is assumed. */
 export function configurationRefusal(
   reply: HelperReply,
-  supported: NodeSupport,
+  recipient: Recipient,
   certificateGuard: CertificateGuard | undefined,
 ): ConfigurationRefusal | undefined {
   const { configuration, files, issueCertificate } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
-  const missing = missingFeature(reply, supported);
+  const missing = whyAgentTooOld(reply, recipient) ?? missingFeature(reply, recipient);
   if (missing !== undefined) return { kind: 'FAILED', reason: 'FEATURE_MISSING', message: missing };
   if (configuration.size > 0 || files.length > 0 || issueCertificate) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
 }
 
-export const secretsUnsupported =
-  "the configuration has secrets, but the node's agent would report them in its hooks' output; upgrade the agent to 0.4.0 or later";
+/** Checks the agent that will run the configuration: the one that `agent_release` names, or else the node's own. */
+function whyAgentTooOld({ managed }: HelperReply, recipient: Recipient): string | undefined {
+  if (recipient.isRenewal) return undefined;
+  const version = managed?.agent_release?.version;
+  if (version === undefined) return recipient.nodeHasOldAgent ? oldAgentMessage : undefined;
+  if (!isOldRelease(version)) return undefined;
+  return `agent_release names ${version}, which is too old; name ${oldestAgent} or later`;
+}
 
 function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
-  const unsupported = (key: string) =>
-    `the helper returned ${key}, but the node's agent does not support ${key}; upgrade the agent, or return no ${key} for this node`;
-  if (reply.files.length > 0 && node.nodeSupportsFiles === false) return unsupported('files');
-  if (reply.directories.length > 0 && node.nodeSupportsDirectories === false)
-    return unsupported('directories');
-  if (reply.issueCertificate && node.nodeSupportsCertificates === false)
-    return 'a certificate was requested for the node, but its agent does not support issued certificates; upgrade the agent';
-  if (reply.issueCertificate?.named && node.nodeSupportsNamedCertificates === false)
-    return "the node's agent does not support a list of certificates, other file names, combined files or RSA keys; upgrade the agent to 0.4.0 or later";
-  if (node.nodeSupportsEcKeys === false && hasEcKey(reply))
-    return `${nameOfKey(reply)} is an EC key, but the node's agent accepts only RSA keys; upgrade the agent to 0.7.0 or later`;
-  if (reply.secrets && node.nodeSupportsSecrets === false) return secretsUnsupported;
   if (reply.secrets && node.nodeIsEnrolled === false)
     return 'the profile uses secrets, which go only to enrolled nodes; turn node_keys on, or give the node an agent that has a node key';
   return reply.managed && whyNotManageable(reply.managed, node);
@@ -193,7 +192,7 @@ function missingFeature(reply: HelperReply, node: NodeSupport): string | undefin
 function whyNotManageable(managed: ManagedSettings, node: NodeSupport): string | undefined {
   const { nodeIsManaged, nodeArchitecture: architecture } = node;
   if (nodeIsManaged === false)
-    return `the configuration has ${Object.keys(managed).join(' and ')}, which only a managed node accepts; set "managed: true" in the node's agent.yaml (agent 0.4.0 or later), or give the node another profile`;
+    return `the configuration has ${Object.keys(managed).join(' and ')}, which only a managed node accepts; set "managed: true" in the node's agent.yaml, or give the node another profile`;
   if (managed.agent_release === undefined || architecture === undefined) return undefined;
   if (architecture === null)
     return 'the configuration has agent_release, but the agent cannot replace itself; install it from an agent package, and run it with its systemd unit';
@@ -243,11 +242,6 @@ export function decideCredentials(
 /** A renewal's reply does not say whether it came from a profile. */
 function nameOfKey({ profile }: HelperReply): string {
   return profile ? `supplied_certificate.key of the profile ${profile.name}` : 'the supplied key';
-}
-
-/** {@link decideCredentials} reports a key that cannot be parsed. */
-function hasEcKey({ key }: HelperReply): boolean {
-  return key !== undefined && ignoreErrors(() => parseSuppliedKey(key))?.asymmetricKeyType === 'ec';
 }
 
 export type UpgradeDecision =

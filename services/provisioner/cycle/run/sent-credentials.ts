@@ -15,7 +15,6 @@ import {
   tlsIdOf,
   tlsRequestsOf,
 } from '../../model/certificate-request.ts';
-import { isUndated, skippedValidityMs } from '../../model/compat/older-agents.ts';
 import { installedCertificates } from '../../model/delivery-match.ts';
 import type { SentConfiguration } from '../../model/event.ts';
 import { describeX509, type IssuedCertificate, inOrder } from '../../model/issued-certificate.ts';
@@ -69,15 +68,4 @@ export function sentConfiguration(run: RunContext): SentConfiguration {
 /** Returns when the first of the node's credentials expires after the run, in Unix milliseconds. */
 export function credentialExpiry(run: RunContext): number | undefined {
   return earliestExpiry([...sentCredentials(run), ...(run.update?.selection?.staying ?? [])]);
-}
-
-/** Returns the expiry from which the agent plans its next request, in Unix milliseconds. */
-export function expiryForAgent(run: RunContext): number | undefined {
-  const { update, reply, clock } = run;
-  const { match, selection } = update ?? {};
-  const expiresAt = credentialExpiry(run);
-  if (expiresAt === undefined || match === undefined) return expiresAt;
-  if (!selection?.staying.some((each) => isUndated(match, each))) return expiresAt;
-  const now = clock.now();
-  return now + skippedValidityMs(expiresAt - now, reply?.issueCertificate);
 }

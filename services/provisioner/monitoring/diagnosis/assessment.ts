@@ -1,6 +1,7 @@
 // Detects the findings that come from a confirmed node's assessment, which is the stored summary of its plan.
 
 import { findCause } from '../../../../shared/model/causes.ts';
+import { oldestAgent } from '../../model/agent-support.ts';
 import { hasUncertainFiles } from '../../model/failed-update.ts';
 import type { Assessment } from '../../model/node-record.ts';
 import { refusalReason } from '../../model/outcome.ts';
@@ -39,6 +40,11 @@ export function secretMissing(subject: Subject): Detected {
 export function frozen({ record: { assessment } }: Subject): Detected {
   if (!assessment?.isFrozen) return undefined;
   return { cause: 'is frozen by its profile', details: assessment.message, reason: 'FROZEN' };
+}
+
+export function agentTooOld({ record: { assessment } }: Subject): Detected {
+  if (!assessment?.hasOldAgent) return undefined;
+  return { cause: `has an agent older than ${oldestAgent}, which gets only renewals and its own upgrade` };
 }
 
 export function updateBlocked(subject: Subject): Detected {

@@ -154,6 +154,16 @@ const table = {
     blocksUpdates: true,
     detect: assessment.secretMissing,
   },
+  AGENT_TOO_OLD: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with an agent that is too old',
+    meaning:
+      "An enrolled node's agent is [too old](releases.md#compatibility) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
+    advice:
+      'Upgrade the package of its agent. If the node is managed, set agent_release instead, and then update the node',
+    detect: assessment.agentTooOld,
+  },
   UPDATE_BLOCKED: {
     severity: 'WARNING',
     health: 'FAILING',
@@ -161,6 +171,7 @@ const table = {
     meaning:
       "An update would fail, or the helper would defer it, as after a mistake in a template. Ends when the node's plan has no failure",
     advice: [assessment.showMessage, 'Correct its cause'],
+    follows: ['AGENT_TOO_OLD'],
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,

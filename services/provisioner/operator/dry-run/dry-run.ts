@@ -146,12 +146,7 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
   if (last !== undefined)
     return {
       inputJson: encodeInput(last),
-      nodeSupportsFiles: last.nodeSupportsFiles,
-      nodeSupportsDirectories: last.nodeSupportsDirectories,
-      nodeSupportsCertificates: last.nodeSupportsCertificates,
-      nodeSupportsNamedCertificates: last.nodeSupportsNamedCertificates,
-      nodeSupportsSecrets: last.nodeSupportsSecrets,
-      nodeSupportsEcKeys: last.nodeSupportsEcKeys,
+      nodeHasOldAgent: last.nodeHasOldAgent,
       nodeIsManaged: last.nodeIsManaged,
       nodeArchitecture: last.nodeArchitecture,
       nodeIsEnrolled: last.nodeIsEnrolled,

@@ -5,7 +5,6 @@ import type { RunId } from '../../../../shared/model/identity.ts';
 import { credentialId } from '../../../../shared/model/installation.ts';
 import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
 import { keepEnds } from '../../../../shared/text.ts';
-import { countRejections } from '../../model/compat/older-agents.ts';
 import type { EventOf } from '../../model/event.ts';
 import { lastFailedUpdate, unansweredUpdate } from '../../model/failed-update.ts';
 import { isRenewable } from '../../model/node-condition.ts';
@@ -137,7 +136,6 @@ function renewalFailed({ installation, renewalFailures = [] }: NodeRecord, renew
     const counts = {
       attempts: wasAlone ? attempts + 1 : attempts,
       groupAttempts: wasAlone ? 0 : groupAttempts + 1,
-      rejections: countRejections(installation, last, reason, wasAlone),
     };
     return {
       kind,

@@ -4,6 +4,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
 import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
+import { isOldRelease } from '../../model/agent-support.ts';
 import type { HelperInput } from '../../model/helper.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 
@@ -38,24 +39,25 @@ const schema = z.object({
   nodeKey: text.nullish(),
   tpm: z.object({ ekSha256: text, certified: z.boolean() }).nullish(),
   join: z.object({ rule: text, claimsJson: text }).optional(),
-  nodeSupportsFiles: z.boolean().exactOptional(),
-  nodeSupportsDirectories: z.boolean().optional(),
-  nodeSupportsCertificates: z.boolean().optional(),
-  nodeSupportsNamedCertificates: z.boolean().default(false),
-  nodeSupportsSecrets: z.boolean().default(false),
-  nodeSupportsEcKeys: z.boolean().default(false),
-  nodeChecksReconnect: z.boolean().optional(),
-  nodeKeepsIdentity: z.boolean().optional(),
+  nodeSupportsEcKeys: z.boolean().optional(),
   nodeIsManaged: z.boolean().default(false),
   nodeArchitecture: z.enum(architectures).nullable().catch(null),
 });
+
+/** The stored format has these flags, and a provisioner of 0.7.0 takes a missing one for a feature that the node lacks. */
+const requiredFeatures = {
+  nodeSupportsNamedCertificates: true,
+  nodeSupportsSecrets: true,
+  nodeChecksReconnect: true,
+  nodeKeepsIdentity: true,
+};
 
 /** Returns undefined if the input is too large. `previous` is left out, so that more runs have an identical input. */
 export function packInput(input: HelperInput): string | undefined {
   return pack(input) ?? pack({ ...input, inventory: { ...input.inventory, fileRules: undefined } });
 }
 
-function pack({ identity: _, previous: __, key, ...rest }: HelperInput): string | undefined {
+function pack({ identity: _, previous: __, key, nodeHasOldAgent, ...rest }: HelperInput): string | undefined {
   const hex = (data: Uint8Array) => Buffer.from(data).toString('hex');
   const keyAsText = key && { ...key, publicKey: hex(key.publicKey), signature: hex(key.signature) };
   const inventory = {
@@ -64,7 +66,8 @@ function pack({ identity: _, previous: __, key, ...rest }: HelperInput): string 
     factsDigest: undefined,
     renewalDue: undefined,
   };
-  const json = Buffer.from(JSON.stringify({ ...rest, inventory, key: keyAsText }));
+  const features = { ...requiredFeatures, nodeSupportsEcKeys: !nodeHasOldAgent };
+  const json = Buffer.from(JSON.stringify({ ...rest, ...features, inventory, key: keyAsText }));
   if (json.length > maxJsonBytes) return undefined;
   const compressed = deflateRawSync(json);
   return compressed.length > maxCompressedBytes ? undefined : compressed.toString('base64');
@@ -78,7 +81,10 @@ export function unpackInput(
   try {
     const json = inflateRawSync(Buffer.from(encoded, 'base64'), { maxOutputLength: maxJsonBytes });
     const previous = confirmed && { at: confirmed.at, runId: confirmed.runId, requested: true };
-    return { ...schema.parse(JSON.parse(json.toString())), identity, previous };
+    const { nodeSupportsEcKeys, ...input } = schema.parse(JSON.parse(json.toString()));
+    // An input that a release before 0.7.0 stored lacks the flag, whichever agent the node has.
+    const isSupported = nodeSupportsEcKeys ?? !isOldRelease(input.inventory.version);
+    return { ...input, nodeHasOldAgent: !isSupported, identity, previous };
   } catch {
     return undefined;
   }

@@ -39,10 +39,8 @@ export interface Effects
   > {
   readonly nodeHooks: boolean;
   readonly rulesKnown: boolean;
-  readonly lacksReconnectCheck: true | undefined;
   readonly resets: { path: string; attribute: AttributeName; value: string }[];
   readonly resetsTruncated: true | undefined;
-  readonly mayLoseIdentity: true | undefined;
   readonly mayBlockPort: true | undefined;
 }
 
@@ -51,7 +49,6 @@ export interface PlannedUpdate extends UpdateContext {
   readonly input: HelperInput;
   readonly installation: Installation | undefined;
   readonly managed?: ManagedSettings | undefined;
-  readonly files?: HelperReply['files'];
   /** Undefined for a helper's reply, which resets no attribute. */
   readonly profileReply?: Pick<HelperReply, 'files' | 'directories' | 'issueCertificate'> | undefined;
   readonly hasReconnectTimeout?: boolean;
@@ -154,8 +151,6 @@ export function effectsOf(update: PlannedUpdate): Effects {
     droppedServices: formerServices.filter((name) => !(managedPartName('service', name) in next.digests)),
     nodeHooks,
     rulesKnown: rules !== undefined,
-    lacksReconnectCheck: update.hasReconnectTimeout && !input.nodeChecksReconnect ? true : undefined,
-    mayLoseIdentity: !input.nodeKeepsIdentity && renamesMachine(update, written) ? true : undefined,
     mayBlockPort: update.isDialled && mayRunHooks ? true : undefined,
     servicesWithoutUndo: newWithoutUndo(update, rules, [...before.keys()]).filter((name) =>
       services.includes(name),
@@ -186,18 +181,6 @@ function resetsOf(update: PlannedUpdate, after: ReadonlyMap<string, Entry>): Ear
 function formatValue(attribute: AttributeName, value: number | undefined): string {
   if (value === undefined) return '';
   return attribute === 'mode' ? value.toString(8).padStart(4, '0') : String(value);
-}
-
-/** Returns true if the update writes a name other than the node's, with or without its domain, to /etc/hostname. */
-function renamesMachine(update: PlannedUpdate, written: readonly string[]): boolean {
-  const locate = locator(update);
-  const target = locate('/etc/hostname');
-  if (!written.includes(target)) return false;
-  const file = update.files?.find(({ path }) => locate(path) === target);
-  const name = /^\s*([^\s#]+)/m.exec(file?.content.toString() ?? '')?.[1]?.toLowerCase();
-  const { identity } = update.input;
-  if (name === undefined || name === identity) return false;
-  return name !== identity.split('.')[0] && identity !== name.split('.')[0];
 }
 
 /** A service that the node has run before is undone by activating it with its old files. */

@@ -190,7 +190,14 @@ export class Evaluator {
       installed,
       digests,
     );
-    const found = { ...verdict, fingerprint: fingerprintWithInput, supersedes };
+    // An upgrade changes the node's facts, so the stored input is out of date until they are fetched.
+    const hasOldAgent = input.nodeHasOldAgent && !record.installation?.awaitsInspection;
+    const found = {
+      ...verdict,
+      ...(hasOldAgent && { hasOldAgent }),
+      fingerprint: fingerprintWithInput,
+      supersedes,
+    };
     if (evaluation.purpose === 'PLAN') return found;
     return { ...found, isInstalled: digests !== undefined && isDeepStrictEqual(digests, installed) };
   }
@@ -264,7 +271,6 @@ export class Evaluator {
       input,
       installation,
       managed: reply.managed,
-      files: reply.files,
       profileReply: profile ? reply : undefined,
       hasReconnectTimeout: Boolean(config.reconnect_timeout),
       isDialled: !isCallHome(record.address),

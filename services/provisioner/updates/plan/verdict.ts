@@ -58,6 +58,8 @@ export type Verdict = Partial<PathChanges> & {
   readonly supersedes?: RunId | undefined;
   /** Set if the node's profile defers it. */
   readonly isFrozen?: true;
+  /** Set if the node's agent is too old for any configuration but its own upgrade. */
+  readonly hasOldAgent?: true;
   /** Unless the verdict is for a plan: true if the node has confirmed exactly this content. */
   readonly isInstalled?: boolean;
   /** For a candidate: the reason with which it breaks the node. */
@@ -172,9 +174,9 @@ function keepsChanges(
 
 /** Condenses a verdict for the node's record. */
 export function assessmentOf(record: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {
-  const { supersedes } = verdict;
+  const { supersedes, hasOldAgent } = verdict;
   const assessment = conditionFor(record, verdict, authorities);
-  return supersedes ? { ...assessment, supersedes } : assessment;
+  return { ...assessment, ...(supersedes && { supersedes }), ...(hasOldAgent && { hasOldAgent }) };
 }
 
 /**

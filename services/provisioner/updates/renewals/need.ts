@@ -2,7 +2,6 @@
 
 import type { CheckIn } from '../../../../shared/model/check-in.ts';
 import type { Credential } from '../../../../shared/model/installation.ts';
-import { isLeftBehind, isUndated } from '../../model/compat/older-agents.ts';
 import { faultOf, isRenewable, renewalFailureOf } from '../../model/node-condition.ts';
 import type { NodeRecord, RenewalFailure } from '../../model/node-record.ts';
 import { lacksApprovedCa, overdueShare, type RenewalFacts, shareUsed } from '../../model/renewal-cause.ts';
@@ -53,20 +52,17 @@ export function failureOf(credential: Credential, { record, now }: Situation): R
 }
 
 /** Returns true if one of the credentials is old enough for its regular renewal. */
-export function isOnSchedule(credentials: readonly Credential[], { node, now }: Situation): boolean {
-  return credentials.some((each) => shareUsed(each, now) >= 1 / 2 || isUndated(node, each));
+export function isOnSchedule(credentials: readonly Credential[], { now }: Situation): boolean {
+  return credentials.some((each) => shareUsed(each, now) >= 1 / 2);
 }
 
 /** Returns true if the credential is due, and an earlier renewal has left it out. The node may not ask for it again. */
-export function wasPostponed(credential: Credential, { record, node, now }: Situation): boolean {
-  if (isLeftBehind(node, credential)) return true;
+export function wasPostponed(credential: Credential, { record, now }: Situation): boolean {
   return recordedWait(record, credential) !== undefined && isRenewable(credential, now);
 }
 
-function awaitsReopening(credential: Credential, { record, site, checkIn, now }: Situation): boolean {
-  const wait = currentWait(record, credential, site, now);
-  if (wait === undefined) return false;
-  return !(wait.endsOnRequest && checkIn.renewalDue);
+function awaitsReopening(credential: Credential, { record, site, now }: Situation): boolean {
+  return currentWait(record, credential, site, now) !== undefined;
 }
 
 /** A renewal could not extend a certificate that ends with its CA, and would halve the time until the next one. */

@@ -2,11 +2,9 @@
 
 import { credentialId, describeCredential } from '../../../../shared/model/installation.ts';
 import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
-import { secretsUnsupported } from '../../cycle/run/decision.ts';
 import { inputOf, outcomeOf } from '../../cycle/run/run-context.ts';
 import { askAndNoteRefusal } from '../../cycle/run/steps/ask-helper.ts';
 import { orDeferral } from '../../cycle/run/steps/store-delivery.ts';
-import { guessTerms, likelyCredentials } from '../../model/compat/older-agents.ts';
 import { type CredentialTerms, type Delivery, hasKnownFiles } from '../../model/delivery.ts';
 import type { HelperReply } from '../../model/helper.ts';
 import type { WaitingRenewal } from '../../model/node-record.ts';
@@ -42,11 +40,9 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
   const { runId } = run.update;
   const scope = await orDeferral(confirmScope(run));
   if ('outcome' in scope) return scope;
-  const { match, selected, due, failures } = scope;
+  const { match, selected, due } = scope;
   if (due.length === 0) return endUpdate({ kind: 'UNCHANGED' });
   run.update.due = due;
-  if (match.installed?.hasSecrets && !run.node?.features.secrets)
-    return endUpdate({ kind: 'DECLINED', reason: 'FEATURE_MISSING', message: secretsUnsupported });
 
   const asked = await askAndNoteRefusal(run);
   if (run.reply?.refuse || run.cancellation.end !== undefined) return asked;
@@ -57,7 +53,7 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
   const grant = fresh === undefined ? match.granted : chooseGrant(run, scope, current);
   if (grant === undefined) return asked;
 
-  const { terms, grantedIds } = renewalTerms(match, grant, failures);
+  const { terms, grantedIds } = renewalTerms(match, grant);
   const waits = scope.isHeld ? await orDeferral(waitsOf(run, scope, grant.credentials, terms)) : [];
   if ('outcome' in waits) return waits;
   if (waits.length > 0) return endUpdate({ kind: 'UNCHANGED', waits });
@@ -88,8 +84,10 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
     serverClaims: { ...claims, ...(exp !== undefined && { exp }) },
     ...(terms.issueCertificate && { issueCertificate: terms.issueCertificate }),
   };
-  const known = likelyCredentials(match, granted);
-  run.update.selection = { ids, staying: known.filter((each) => !ids.includes(credentialId(each))) };
+  run.update.selection = {
+    ids,
+    staying: match.credentials.filter((each) => !ids.includes(credentialId(each))),
+  };
   run.update.delivery = {
     ...(installed ?? unknownFiles),
     credentials: installed ? terms : substituteTerms(scope, grant, terms),
@@ -100,14 +98,14 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
 }
 
 /** Returns the site's last delivery, or `current` if that is lost. */
-function chooseGrant({ update }: UpdateRun, { match, failures }: Scope, current: Delivery): Delivery {
+function chooseGrant({ update }: UpdateRun, { match }: Scope, current: Delivery): Delivery {
   const last = match.granted;
   if (last === undefined) return current;
   if (hasKnownFiles(last)) return last;
   // Once the node has activated a renewal in place of a lost delivery, later edits wait for an update again.
   const isActivated =
     match.installed?.runId === update.report?.runId && match.configurationId === match.lastDelivered;
-  if (!isActivated || guessTerms(failures) !== 'STORED') return current;
+  if (!isActivated) return current;
   if (last.credentials.issueCertificate !== undefined) return last;
   const { issueCertificate } = current.credentials;
   return { ...current, credentials: { ...last.credentials, issueCertificate } };
@@ -128,7 +126,7 @@ async function waitsOf(
     });
     digests.push(described.digests);
   }
-  return findWaits(run, scope, granted, digests);
+  return findWaits(run, scope, digests);
 }
 
 /**

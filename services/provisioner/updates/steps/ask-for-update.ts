@@ -123,7 +123,7 @@ async function checkPlan(
   );
 }
 
-/** An older agent does not announce new facts, so the next plan would be wrong again. @throws the store's error */
+/** Makes the next plan use the new facts, which the node may not have announced yet. @throws the store's error */
 async function storeInput(run: UpdateRun, { input, factsDigest }: Delivery): Promise<void> {
   await run.deliveries.amend(run.task.node.identity, (each) => ({ ...each, input, factsDigest }));
 }

@@ -1,11 +1,9 @@
 // Finds the credentials that a renewal replaces, and those that must wait, from the node's answers in the run.
 
 import { type Credential, credentialId } from '../../../../shared/model/installation.ts';
-import { isAbsoluteExp } from '../../content/tokens/server-claims.ts';
-import { confirmsRequest, withEstimatedDates, withEstimatedWaits } from '../../model/compat/older-agents.ts';
-import type { CredentialTerms, Delivery } from '../../model/delivery.ts';
+import type { Delivery } from '../../model/delivery.ts';
 import type { DeliveryMatch } from '../../model/delivery-match.ts';
-import { failedOnNode, type RenewalFailure, type WaitingRenewal } from '../../model/node-record.ts';
+import { failedOnNode, type WaitingRenewal } from '../../model/node-record.ts';
 import { causeOf } from '../../model/renewal-cause.ts';
 import { isUnknownContent } from '../../model/unknown-content.ts';
 import { holdsRenewals, mayChangeNames, waitFor } from '../../model/waiting-renewals.ts';
@@ -18,8 +16,6 @@ export interface Scope {
   readonly selected: readonly Credential[];
   /** The selected credentials that justify the renewal. */
   readonly due: readonly Credential[];
-  /** The last failures of the selected credentials. */
-  readonly failures: readonly RenewalFailure[];
   /** See {@link holdsRenewals}. */
   readonly isHeld: boolean;
 }
@@ -36,11 +32,11 @@ export async function confirmScope(run: UpdateRun): Promise<Scope> {
   const ids = selected.map(credentialId);
   const failures = record.renewalFailures?.filter((each) => ids.includes(credentialId(each))) ?? [];
   const isRequested =
-    cause === 'REQUESTED' && (failures.some(failedOnNode) || confirmsRequest(run.inventory));
+    cause === 'REQUESTED' && (failures.some(failedOnNode) || run.inventory?.renewalDue === true);
   const due = selected
     .filter((each) => wasReported(each, record.installation?.credentials))
     .filter((each) => isRequested || causeOf([each], facts) !== 'REQUESTED');
-  return { match, selected, due, failures, isHeld };
+  return { match, selected, due, isHeld };
 }
 
 /**
@@ -50,33 +46,13 @@ export async function confirmScope(run: UpdateRun): Promise<Scope> {
  */
 export function findWaits(
   run: UpdateRun,
-  { match, selected, failures }: Scope,
-  granted: CredentialTerms,
+  { match, selected }: Scope,
   digests: readonly Delivery['digests'][],
 ): WaitingRenewal[] {
   const now = run.clock.now();
-  const isRequested = run.update.cause !== 'CA_ROTATED';
-  const clues = {
-    node: match,
-    granted,
-    tokenLifetimeMs: tokenLifetimeOf(run, granted),
-    isRequested,
-    failures,
-    now,
-  };
-  const waits = selected
+  return selected
     .filter((each) => mayChangeNames(each, match, digests))
-    .flatMap((each) => waitFor(withEstimatedDates(each, clues), now) ?? []);
-  return withEstimatedWaits(waits, clues);
-}
-
-function tokenLifetimeOf(
-  { settings, enrolment }: UpdateRun,
-  { serverClaims }: CredentialTerms,
-): number | undefined {
-  if (!settings.features.ed25519) return undefined;
-  const exp = serverClaims?.exp;
-  return exp && !isAbsoluteExp(exp) ? exp * 1_000 : enrolment.serverJwtValidityMs;
+    .flatMap((each) => waitFor(each, now) ?? []);
 }
 
 /** The rate limits were applied to the check-in, which came through discovery, so the node itself must confirm it. */

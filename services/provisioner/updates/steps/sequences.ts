@@ -11,6 +11,7 @@ import { refusalOfReply, sendConfiguration } from '../../cycle/run/steps/configu
 import { downloadRelease } from '../../cycle/run/steps/download-release.ts';
 import { identify } from '../../cycle/run/steps/identify.ts';
 import { storeDelivery, storeUnavailable } from '../../cycle/run/steps/store-delivery.ts';
+import { oldAgentMessage } from '../../model/agent-support.ts';
 import type { Rejection } from '../../model/binding.ts';
 import type { NodeDescription } from '../../model/node-agent.ts';
 import { askForRenewal } from './ask-for-renewal.ts';
@@ -86,7 +87,9 @@ async function identifyConfiguredNode(run: UpdateRun, maxAttempts: number): Prom
 function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdict | undefined {
   if (node.provisioning) return notUpdatable('the node is in provisioning mode');
   if (node.enrolment !== 'bound') return notUpdatable('the name is not bound to the node key');
-  if (!node.features.updates) return notUpdatable("the node's agent does not support updates; upgrade it");
+  // Even a renewal needs the node's own list of its credentials.
+  if (!node.features.installation)
+    return { kind: 'DECLINED', reason: 'FEATURE_MISSING', message: oldAgentMessage };
   return node.updateRunId === runId ? { kind: 'INSTALLED' } : undefined;
 }
 

@@ -10,7 +10,7 @@ import { reconcileConfigure } from '../retry/reconcile.ts';
 import { asCaller, callNode } from '../retry/retry-loop.ts';
 import { describe } from '../retry/retry-policy.ts';
 import { failStep, type RunContext, required, type StepResult } from '../run-context.ts';
-import { expiryForAgent, sentConfiguration } from '../sent-credentials.ts';
+import { credentialExpiry, sentConfiguration } from '../sent-credentials.ts';
 
 export async function configure(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const refusal = refusalOfReply(run);
@@ -22,17 +22,23 @@ export function refusalOfReply({
   reply,
   node,
   enrolment,
+  update,
 }: RunContext): ReturnType<typeof configurationRefusal> {
   const support = supportOf(required(node, 'the node'));
-  return configurationRefusal(required(reply, "the helper's reply"), support, enrolment.certificateGuard);
+  const isRenewal = update?.kind === 'renewal';
+  return configurationRefusal(
+    required(reply, "the helper's reply"),
+    { ...support, isRenewal },
+    enrolment.certificateGuard,
+  );
 }
 
 export async function sendConfiguration(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const reply = required(run.reply, "the helper's reply");
-  const expiresAt = expiryForAgent(run);
+  const expiresAt = credentialExpiry(run);
   const mustReconnect = run.update?.kind === 'update' && run.node?.features.reconnectCheck === true;
   const configuration = configurationFrom({
-    // An agent that predates these fields may hash every field that it receives.
+    // Each needs its feature, because the agent's digest may cover every field that it receives.
     validForMs:
       run.node?.features.updates && expiresAt ? Math.max(0, expiresAt - run.clock.now()) : undefined,
     credentialList: run.node?.features.installation ? run.credentialList : undefined,

@@ -12,7 +12,7 @@ const maxWaitMs = 10_000;
 const pollMs = 500;
 const retryAfterMs = 20_000;
 
-/** Older agents download the release during their activation. */
+/** An agent without the feature downloads the release during its activation. */
 export function needsDownload({ node, reply }: RunContext): boolean {
   return node?.features.downloads === true && reply?.managed?.agent_release !== undefined;
 }

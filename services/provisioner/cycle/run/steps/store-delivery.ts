@@ -42,7 +42,7 @@ export async function storeDelivery(run: RunContext): Promise<Rejection | undefi
         certificates: certificatesAfter(run),
         credentialExpiresAt: credentialExpiry(run),
       },
-      [match?.installed?.runId, match?.granted?.runId, match?.lastKnown?.runId],
+      [match?.installed?.runId, match?.granted?.runId],
     );
     run.credentialList = {
       sent: sent.map(({ kind, name, path = '', terms = '', authority = '' }) => {
