@@ -36,10 +36,6 @@ test.each([
 test("keeps the key out of the certificate's file if the agent does not report its path", () => {
   const credentials: Credential[] = [{ kind: 'TLS_CERTIFICATE', state: 'INTACT', name: '/a', path: '/a' }];
   const grant = { credentials: { issueCertificate: { named: [named('/a')] } }, digests: {} };
-  const { terms } = renewalTerms(
-    { credentials } as unknown as DeliveryMatch,
-    grant as unknown as Delivery,
-    [],
-  );
+  const { terms } = renewalTerms({ credentials } as unknown as DeliveryMatch, grant as unknown as Delivery);
   expect(terms.issueCertificate?.named?.[0]?.paths).toEqual(named('/a').paths);
 });

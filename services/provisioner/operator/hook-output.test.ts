@@ -16,7 +16,7 @@ const managed: NodeDescription = {
   challenge: Buffer.alloc(32),
   provisioning: false,
   version: '0.4.0',
-  features: { jwt: true, ed25519: true, pki: true, upgrades: false, files: true, managed: true },
+  features: { jwt: true, ed25519: true, pki: true, upgrades: false, managed: true },
   enrolment: 'bound',
 };
 

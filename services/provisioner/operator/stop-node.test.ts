@@ -76,6 +76,15 @@ describe('reprovision', () => {
     expect(harness.node.openChannels).toBe(0);
   });
 
+  test('sends no call to an agent that is too old to be configured again, which can still be restarted', async () => {
+    const harness = new Harness();
+    harness.node.features = { ...harness.node.features, ecKeys: undefined };
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'FEATURE_MISSING' });
+    expect(harness.node.count('reprovision')).toBe(0);
+    harness.action = 'RESTART';
+    expect(await harness.run()).toMatchObject({ message: 'restarting' });
+  });
+
   test('tries each secret until one is accepted', async () => {
     const harness = new Harness();
     harness.tokens = ['newest', 'older', 'oldest'];

@@ -45,7 +45,7 @@ export function identifyResponse(identity: string, bootId: string): Message {
     challenge: randomBytes(32),
     provisioning: true,
     version: '0.99.1',
-    features: { jwt: true, ed25519: true, pki: true, upgrades: false },
+    features: { jwt: true, ed25519: true, pki: true, upgrades: false, ec_keys: true },
   };
 }
 

@@ -3,7 +3,7 @@
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
-import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, globSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -57,6 +57,12 @@ export class PackagedAgent {
     writeFileSync(join(home, 'node'), `#!/bin/sh\nexec '${process.execPath}' "$@"\n`, { mode: 0o755 });
     writeFileSync(join(home, 'package.json'), JSON.stringify({ name: 'slipway', version, type: 'module' }));
     writeFileSync(main, `${prologue}\n${readFileSync(main, 'utf8')}`);
+  }
+
+  /** Makes the installed agent withhold the feature by which the site recognises a supported one. */
+  makeTooOld(): void {
+    for (const file of globSync(join(this.prefix, 'lib/slipway-agent/**/*.js')))
+      writeFileSync(file, readFileSync(file, 'utf8').replace(/ecKeys: ?(?:!0|true)/, 'ecKeys:false'));
   }
 
   /** Serves the archive of a version, and returns the profile's `agent_release`. */

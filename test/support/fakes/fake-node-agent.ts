@@ -71,7 +71,7 @@ export class FakeNode {
   version = '1.0.0';
   /** The hex SHA-256 of the node's certificate, or empty without TLS. */
   certificateSha256 = '';
-  features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true, files: false };
+  features: NodeFeatures = { jwt: true, ed25519: true, pki: true, upgrades: true, ecKeys: true };
   serviceProblems: RunStatus['serviceProblems'];
   readonly keys = new NodeKeys();
   inventory: Inventory = {

@@ -43,7 +43,7 @@ export class FakeNode {
   serverJwt = '';
   /** The secret that callers must prove. If undefined, any proof is accepted. */
   secret: string | undefined;
-  features = { jwt: true, ed25519: true, pki: true, upgrades: false };
+  features = { jwt: true, ed25519: true, pki: true, upgrades: false, ecKeys: true };
   readonly #waiting: { readonly call: string; readonly resolve: () => void }[] = [];
 
   constructor(identity: string) {

@@ -153,7 +153,6 @@ export async function assessedSite(set: ProfileSet) {
     async deliver(name: string, facts: object = { os: 'one' }) {
       const input = {
         ...inputFor(name, facts),
-        nodeSupportsSecrets: true,
         nodeKey: 'key',
         tpm: bindings.get(name)?.tpm,
       };

@@ -70,11 +70,10 @@ test('rejects secrets for a profile that only labels select, also from a part', 
 });
 
 test.each([
-  [true, 'bound', undefined],
-  [true, undefined, 'FEATURE_MISSING'],
-  [undefined, 'bound', 'FEATURE_MISSING'],
-])('a node with the feature %s and the enrolment %s fails with %s', async (secrets, enrolment, reason) => {
-  const support = supportOf({ features: { files: true, secrets }, enrolment } as NodeDescription);
+  ['bound', undefined],
+  [undefined, 'FEATURE_MISSING'],
+])('a node with the enrolment %s fails with %s', async (enrolment, reason) => {
+  const support = supportOf({ features: { ecKeys: true }, enrolment } as NodeDescription);
   expect(
     configurationRefusal(replyFor((await load()).set) ?? expect.fail(), support, undefined)?.reason,
   ).toBe(reason);

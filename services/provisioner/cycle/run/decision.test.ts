@@ -104,13 +104,9 @@ describe('credentials', () => {
     });
   });
 
-  test('an EC key needs an agent that supports it, and an RSA key does not', async () => {
-    const [ec, rsa] = await Promise.all([makeCertificate(), makeCertificate({ key: 'RSA' })]);
-    const decidedFor = (keyPem: string, nodeSupportsEcKeys: boolean) =>
-      decided({ key: new Secret(keyPem) }, { nodeSupportsEcKeys });
-    expect(decidedFor(ec.keyPem, false)).toMatchObject({ reason: 'FEATURE_MISSING' });
-    expect(decidedFor(ec.keyPem, true).kind).toBe('CONFIGURE');
-    expect(decidedFor(rsa.keyPem, false).kind).toBe('CONFIGURE');
+  test.each(['P-256', 'RSA'] as const)('a supplied %s key is accepted', async (key) => {
+    const { keyPem } = await makeCertificate(key === 'RSA' ? { key } : {});
+    expect(decided({ key: new Secret(keyPem) }).kind).toBe('CONFIGURE');
   });
 
   test('an invalid key fails the run', () => {

@@ -65,12 +65,7 @@ describe('a successful run', () => {
       {
         identity: harness.node.identity,
         inventory: harness.node.inventory,
-        nodeSupportsFiles: false,
-        nodeSupportsDirectories: false,
-        nodeSupportsCertificates: false,
-        nodeSupportsNamedCertificates: false,
-        nodeSupportsSecrets: false,
-        nodeSupportsEcKeys: false,
+        nodeHasOldAgent: false,
         nodeIsManaged: false,
         nodeArchitecture: null,
         nodeIsEnrolled: false,

@@ -160,8 +160,11 @@ const table = {
     title: 'with an agent that is too old',
     meaning:
       "An enrolled node's agent is [too old](releases.md#compatibility) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
-    advice:
-      'Upgrade the package of its agent. If the node is managed, set agent_release instead, and then update the node',
+    advice: [
+      "Upgrade the agent's package on the node",
+      step('EDIT', 'If the node is managed, set agent_release in SOURCE instead'),
+      updates.retry,
+    ],
     detect: assessment.agentTooOld,
   },
   UPDATE_BLOCKED: {

@@ -205,6 +205,7 @@ describe('a finding', () => {
     NODE_REFUSED: { record: assessed({ reason: 'NODE_REFUSED' }) },
     PROFILE_LOST: { record: assessed({ isProfileLost: true }) },
     SECRET_MISSING: { record: assessed({ reason: 'SECRET_MISSING' }) },
+    AGENT_TOO_OLD: { record: assessed({ hasOldAgent: true }) },
     UPDATE_BLOCKED: { record: assessed({ isBlocked: true }) },
     UPDATE_FAILED: { record: { update: attempt('FAILED', 'ACTIVATION_FAILED') } },
     AGENT_FELL_BACK: {

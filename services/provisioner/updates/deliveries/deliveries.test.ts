@@ -171,17 +171,13 @@ test('returns the last input, with the confirmation as `previous`', async () => 
   const { deliveries, records } = memoryDeliveries();
   const key = { publicKey: randomBytes(32), signature: randomBytes(64), directory: '/keys' };
   const csr = { csrPem: 'csr', publicKeyPem: 'key', sslDir: '', dnsNames: ['n1'] };
-  const input = { ...inputFor('n1'), key, csr, claimsJson: '{}', nodeKey: null, nodeSupportsFiles: false };
+  const input = { ...inputFor('n1'), key, csr, claimsJson: '{}', nodeKey: null, nodeHasOldAgent: true };
   await deliveries.store(n1, await deliveries.describe(run('a'), input, replyOf()), undefined);
   await records.write({ ...write, records: [nodeRecord('n1', { confirmed: { at: 5, runId: run('a') } })] });
   expect(await deliveries.lastInput(n1)).toEqual({
     ...input,
-    // An older release stored none of these.
     nodeIsManaged: false,
     nodeArchitecture: null,
-    nodeSupportsNamedCertificates: false,
-    nodeSupportsSecrets: false,
-    nodeSupportsEcKeys: false,
     previous: { at: 5, runId: 'a', requested: true },
   });
 });

@@ -131,40 +131,6 @@ test.each<[string, object, object, string[]]>([
   expect(effectsOf(update).servicesWithoutUndo).toEqual([]);
 });
 
-test.each([
-  [true, undefined, true],
-  [true, true, undefined],
-  [false, undefined, undefined],
-])(
-  'notes an agent without the check (site: %s, agent: %s)',
-  async (hasReconnectTimeout, nodeChecksReconnect, expected) => {
-    const update = await planned({}, files('a'));
-    const input = { ...update.input, nodeChecksReconnect };
-    expect(effectsOf({ ...update, input, hasReconnectTimeout }).lacksReconnectCheck).toBe(expected);
-  },
-);
-
-test.each([
-  ['shop\n', 'an older', true],
-  ['# n1\r\nshop\r\n', 'an older', true],
-  ['\ufeffN1\r\n', 'an older', undefined],
-  ['n1.example.net', 'an older', undefined],
-  ['shop\n', 'a current', undefined],
-])(
-  'notes whether a new /etc/hostname with %j makes %s agent a new node',
-  async (content, agent, expected) => {
-    const reply = { files: [{ path: '/etc/hostname', content }] };
-    const { files } = parseReply(JSON.stringify(reply), { filesEnabled: true });
-    const mayLoseIdentity = async (before: object) => {
-      const update = await planned(before, reply);
-      const input = { ...update.input, nodeKeepsIdentity: agent === 'a current' };
-      return effectsOf({ ...update, input, files }).mayLoseIdentity;
-    };
-    expect(await mayLoseIdentity({})).toBe(expected);
-    expect(await mayLoseIdentity(reply)).toBeUndefined();
-  },
-);
-
 test.each<[string, string, boolean, object, string[]]>([
   [
     'a file',

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest';
 import { type Identity, newRunId } from '../../../../shared/model/identity.ts';
 import { type Credential, type CredentialId, credentialId } from '../../../../shared/model/installation.ts';
 import { nodeRecord } from '../../../../test/support/node-records.ts';
-import { guessTerms } from '../../model/compat/older-agents.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 import type { RenewalSite } from '../../model/renewal-cause.ts';
 import { applyEvent } from '../../state/records/apply-event.ts';
@@ -159,7 +158,7 @@ test('renews for an approved CA at a limited rate, and backs off after a failure
 type Hook = (names: string, record: NodeRecord, minute: number) => string | undefined;
 
 /** Plays a day in which certificates are lost at the given minutes. Returns each attempt, and the minute of each repair. */
-function playLosses(losses: Record<string, number>, hook: Hook, source: 'FILES' | 'DELIVERY' = 'FILES') {
+function playLosses(losses: Record<string, number>, hook: Hook) {
   const attempts: string[] = [];
   const repaired: Record<string, number> = {};
   let record = recordWith();
@@ -167,7 +166,7 @@ function playLosses(losses: Record<string, number>, hook: Hook, source: 'FILES' 
     const credentials = Object.entries(losses)
       .filter(([name, lostAt]) => lostAt <= minute && !(name in repaired))
       .map(([name]): Credential => ({ kind: tls, name, state: 'MISSING' }));
-    record = { ...record, installation: { ...(record.installation ?? expect.fail()), credentials, source } };
+    record = { ...record, installation: { ...(record.installation ?? expect.fail()), credentials } };
     const ids = renewalOf(record, { renewalDue: true }, hour(minute / 60))?.credentials;
     if (ids === undefined) continue;
     const names = ids
@@ -215,25 +214,6 @@ test.each([
     const { repaired } = playLosses(losses, hookOf(service, fixedAt));
     expect(Object.keys(repaired).join('')).toBe(service);
     expect(repaired.a).toBeLessThanOrEqual(by);
-  },
-);
-
-test.each([
-  ['LAST_KNOWN', 'a', 'RPC_FAILED'],
-  ['CURRENT', 'a', 'RPC_FAILED'],
-  ['LAST_KNOWN', 'ab', 'RPC_FAILED'],
-  ['CURRENT', 'ab', 'RPC_FAILED'],
-  ['LAST_KNOWN', 'ab', 'ACTIVATION_FAILED'],
-  ['CURRENT', 'ab', 'ACTIVATION_FAILED'],
-])(
-  'finds the %s terms of an older agent for the service %s, beside a lasting %s',
-  (terms, service, reason) => {
-    const hook: Hook = (names, record, minute) => {
-      if (names.includes('a') && guessTerms(record.renewalFailures ?? []) !== terms) return 'RPC_FAILED';
-      return names.includes('x') ? reason : hookOf(service)(names, record, minute);
-    };
-    const { repaired } = playLosses({ x: 0, b: 0, a: 0 }, hook, 'DELIVERY');
-    expect(Object.keys(repaired).sort()).toEqual(['a', 'b']);
   },
 );
 

@@ -41,9 +41,7 @@ const edits = {
   },
   refuse: ({ scene, monitor }) => edit(scene, { refused: monitor.node.identity }),
   accept: ({ scene }) => edit(scene, { refused: undefined }),
-  // A released agent does not check its connection.
-  block: ({ scene, monitor }) =>
-    monitor.isReleased ? 'skipped' : edit(scene, { blocked: monitor.node.identity }),
+  block: ({ scene, monitor }) => edit(scene, { blocked: monitor.node.identity }),
   unblock: ({ scene }) => edit(scene, { blocked: '' }),
   changeTlsCa: ({ scene }) => scene.site.replaceCa('TLS_CERTIFICATE', scene.simulation.clock.now()),
   changeSshCa: ({ scene }) => scene.site.replaceCa('SSH_HOST_CERTIFICATE', scene.simulation.clock.now()),
@@ -124,7 +122,6 @@ const nodeFaults = {
     return takenAt(snapshot);
   },
   deleteCredential: ({ monitor, random }) => {
-    if (monitor.isReleased) return 'skipped';
     const lost = pick(random, [
       ...[paths.token, paths.seed, paths.ssh, ...proxyCertificates].map((path) => [path]),
       ...['cert.pem', 'key.pem'].map((name) => tlsDirectories.map((directory) => `${directory}/${name}`)),
@@ -137,9 +134,9 @@ const nodeFaults = {
     monitor.workload.proxyFailures = oneOf(random, [1, 2, 3]);
     return `${monitor.workload.proxyFailures} times`;
   },
-  editLocally: ({ monitor: { disk, isReleased }, random }) => {
+  editLocally: ({ monitor: { disk }, random }) => {
     const motd = disk.read(paths.motd);
-    if (isReleased || motd === undefined) return 'skipped';
+    if (motd === undefined) return 'skipped';
     const path = oneOf(random, [paths.motd, paths.issue]);
     if (path === paths.motd) disk.write(path, motd + localEdit);
     else disk.remove(path);

@@ -10,46 +10,26 @@ import { Secret } from '../../../../shared/trust/secret.ts';
 import { quietSite } from '../../../support/diagnosis.ts';
 import { FakeClock } from '../../../support/fakes/fake-clock.ts';
 import { newAuthority } from '../../simulation/issuer.ts';
-import { Simulation, type SimulationOptions } from '../../simulation/simulation.ts';
+import { Simulation } from '../../simulation/simulation.ts';
 import { SimulatedStorage } from '../../simulation/storage.ts';
 import { complete } from './scene.ts';
 import { hourMs, minuteMs } from './site-configuration.ts';
-
-const unreported = { installation: undefined, installationDigest: undefined, factsDigest: undefined };
-
-const olderAgent: SimulationOptions = {
-  mapReport: (report) => ({ ...report, checkIn: report.checkIn && { ...report.checkIn, ...unreported } }),
-  wrapAgent: (agent) => ({
-    ...agent,
-    identify: async (limits) => {
-      const node = await agent.identify(limits);
-      return { ...node, features: { ...node.features, installation: false } };
-    },
-    getInventory: async (caller, limits) => ({
-      ...(await agent.getInventory(caller, limits)),
-      ...unreported,
-      renewalDue: undefined,
-    }),
-  }),
-};
 
 /** The node asks for its certificates by minute 400, and they are overdue at minute 450. */
 const backedUp = { names: ['old.example.net'], lifetime: '10h' };
 const edited = { ...backedUp, names: ['new.example.net'] };
 
 interface Options {
-  readonly isOlder: boolean;
   /** The settings of the update that the restore loses. */
   readonly lost?: typeof edited;
   /** Undefined if the site issues no tokens. */
   readonly tokenHours?: number | undefined;
 }
 
-async function restoredSite({ isOlder, lost = edited, tokenHours }: Options) {
+async function restoredSite({ lost = edited, tokenHours }: Options = {}) {
   const site = { terms: backedUp };
   const sshCa = { current: generateKeyPairSync('ed25519').privateKey };
   const simulation = await Simulation.open({
-    ...(isOlder && olderAgent),
     nodeKeys: true,
     isLongRunning: true,
     storage: new SimulatedStorage(),
@@ -63,7 +43,7 @@ async function restoredSite({ isOlder, lost = edited, tokenHours }: Options) {
       issue_certificate: {
         tls: { directory: '/tls', ...site.terms },
         ssh: site.terms,
-        ...(!isOlder && { certificates: [{ bundle: '/named.pem', ...site.terms }] }),
+        certificates: [{ bundle: '/named.pem', ...site.terms }],
       },
     }),
   });
@@ -93,7 +73,7 @@ async function restoredSite({ isOlder, lost = edited, tokenHours }: Options) {
     if (event.type === 'UPDATE_FINISHED') results.push(event.reason || event.state);
   };
   const read = (path: string) => String(node.files.snapshot().get(`${node.directory}/${path}`)?.content);
-  const paths = ['tls/cert.pem', 'etc/ssh/ssh_host_ed25519_key-cert.pub', ...(isOlder ? [] : ['named.pem'])];
+  const paths = ['tls/cert.pem', 'etc/ssh/ssh_host_ed25519_key-cert.pub', 'named.pem'];
   const readAll = () => paths.map((path) => read(`helper-files/${path}`));
   const original = readAll();
   return {
@@ -133,13 +113,7 @@ function nameIn(text: string): string | undefined {
   return ['old', 'new'].find((name) => bytes.includes(`${name}.example.net`));
 }
 
-describe.each([
-  { isOlder: false, tokenHours: undefined },
-  { isOlder: false, tokenHours: 3 },
-  { isOlder: true, tokenHours: undefined },
-  { isOlder: true, tokenHours: 3 },
-  { isOlder: true, tokenHours: 1_000 },
-])('with %j', (options) => {
+describe.each([{ tokenHours: undefined }, { tokenHours: 3 }])('with %j', (options) => {
   test('the certificates wait quietly, and get the repeated edit after the reopening', async () => {
     const { simulation, site, at, findings, results, read } = await restoredSite(options);
     const token = read('server.jwt');
@@ -162,7 +136,7 @@ describe.each([
     expect([await at(60), results]).toEqual(['kept', ['UNCHANGED']]);
     site.terms = edited;
     await complete({ simulation }, simulation.provisioner?.bindingCommands.openEnrolment('operator'));
-    expect(await at(67)).toBe(options.isOlder ? 'new' : 'kept,new');
+    expect(await at(67)).toBe('kept,new');
   });
 
   test('the wait ends when the certificates are overdue', async () => {
@@ -188,14 +162,14 @@ describe.each([
 });
 
 test('a waiting certificate is repaired if it is lost, and the others keep waiting', async () => {
-  const { node, at } = await restoredSite({ isOlder: false });
+  const { node, at } = await restoredSite();
   await at(410);
   await node.files.remove(`${node.directory}/helper-files/tls/key.pem`);
   expect(await at(420)).toBe('old,kept');
 });
 
 test('certificates do not wait if the lost update kept their names', async () => {
-  const { at, results } = await restoredSite({ isOlder: false, lost: backedUp, tokenHours: 1_000 });
+  const { at, results } = await restoredSite({ lost: backedUp, tokenHours: 1_000 });
   expect(await at(410)).toBe('old');
   expect(results).not.toContain('UNCHANGED');
 });

@@ -56,18 +56,17 @@ async function play(seed: number): Promise<Scene> {
 }
 
 async function openRandomScene(theme: Theme, isPublished: boolean, random: Random): Promise<Scene> {
-  const [first, second, third] = identities;
+  const [, second, third] = identities;
   const hasProfiles = random() < 0.75;
-  const released = random() < 0.3 ? first : undefined;
   const ephemeral = random() < 0.4 ? [second, third] : [];
-  const site = await SiteConfiguration.open(hasProfiles, released, theme.nodes, [second, third], isPublished);
+  const site = await SiteConfiguration.open(hasProfiles, theme.nodes, [second, third], isPublished);
   const scene = await openScene(site, {
     ephemeral,
     isCluster: theme.isCluster,
     settings: { update_catch_up: 3 * hourMs, reconnect_timeout: 2 * minuteMs },
     delayMs: theme.hasSlowCalls ? () => oneOf(random, [0, 10_000, 45_000]) : undefined,
   });
-  scene.note(JSON.stringify({ theme: theme.name, hasProfiles, isPublished, released, ephemeral }));
+  scene.note(JSON.stringify({ theme: theme.name, hasProfiles, isPublished, ephemeral }));
   return scene;
 }
 

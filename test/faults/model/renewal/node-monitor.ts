@@ -76,10 +76,6 @@ export class NodeMonitor {
     this.#options = options;
   }
 
-  get isReleased(): boolean {
-    return this.node.identity === this.#options.site.released;
-  }
-
   /** True if the site has forgotten the node's ephemeral name, and has not bound it again. */
   get isForgotten(): boolean {
     return this.#wasForgotten && !this.#options.simulation.keyedStore.peek('bindings', this.node.identity);
@@ -103,8 +99,7 @@ export class NodeMonitor {
   onRestore(known: KnownDeliveries): void {
     this.#deliveries = known.deliveries;
     this.#sentBeforeRestore = this.#sent;
-    // A released agent does not show whether its unknown run was only a renewal.
-    this.#mayLackDelivery = known.mayLackDelivery || known.sent !== this.#sent || this.isReleased;
+    this.#mayLackDelivery = known.mayLackDelivery || known.sent !== this.#sent;
     this.mayBeUnknown = true;
     if (this.isForgotten) this.allowProvisioning();
   }
@@ -229,8 +224,7 @@ export class NodeMonitor {
   /** A restored site may have old names, so a usable certificate keeps its own until the site is open or it is overdue. */
   #checkRenewedNames(path: string, names: readonly string[]): void {
     const { site, simulation, reached } = this.#options;
-    // A released agent does not report its certificates.
-    if (!site.isClosed || this.isReleased) return;
+    if (!site.isClosed) return;
     const installed = readCertificate(this.disk, path);
     if (!installed?.hasKey || installed.names.join() === names.join()) return;
     const now = simulation.clock.now() + simulation.clockOffsetMs;

@@ -134,9 +134,8 @@ function viewProblems({ monitor, disk, record, plan, condition, usesHelper }: Ob
     problems.push(`wrong condition: ${condition}, not ${conditions}`);
   if (Boolean(plan?.modifiedCount) !== disk.isModified) problems.push(`wrong edits: ${plan?.modifiedPaths}`);
   const expiry = record?.credentialExpiresAt;
-  if (expiry === undefined) {
-    if (!(monitor.isReleased && isUnknown)) problems.push('wrong expiry: none is recorded');
-  } else if (Math.abs(expiry - disk.expiresAt) > 1_000)
+  if (expiry === undefined) problems.push('wrong expiry: none is recorded');
+  else if (Math.abs(expiry - disk.expiresAt) > 1_000)
     problems.push(`wrong expiry: the record is off by ${(expiry - disk.expiresAt) / 1_000} s`);
   return problems;
 }

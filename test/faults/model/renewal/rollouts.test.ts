@@ -26,7 +26,7 @@ async function open({
   proxies = [],
   ...options
 }: SceneOptions & { hasProfiles?: boolean; proxies?: string[] } = {}) {
-  const site = await SiteConfiguration.open(hasProfiles, undefined, 4, proxies);
+  const site = await SiteConfiguration.open(hasProfiles, 4, proxies);
   const scene = await openScene(site, {
     pollMs: 0,
     delayMs: () => 2_000,

@@ -68,7 +68,9 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     ...agent,
     identify: async (limits) => {
       const node = await agent.identify(limits);
-      return node.identity === site.released ? { ...node, features: asReleased(node.features) } : node;
+      return node.identity === site.oldAgent
+        ? { ...node, features: { ...node.features, ecKeys: false } }
+        : node;
     },
     restart: async (caller, splay, limits) => {
       await delay(caller, limits);
@@ -77,10 +79,7 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     getInventory: async (caller, limits) => {
       await delay(caller, limits);
       const found = await agent.getInventory(caller, limits);
-      const inventory = { ...found, factsJson: options.factsJson?.(caller.identity) ?? found.factsJson };
-      return caller.identity === site.released
-        ? { ...asReleased(inventory), renewalDue: undefined }
-        : inventory;
+      return { ...found, factsJson: options.factsJson?.(caller.identity) ?? found.factsJson };
     },
     configure: (caller, configuration, limits) => {
       const { identity, runId } = caller;
@@ -90,10 +89,9 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
     },
   });
   const mapReport = (report: Report): Report => {
-    const { identity, checkIn } = report;
-    monitors.get(identity)?.onReport(report);
+    monitors.get(report.identity)?.onReport(report);
     rollouts.onReport(report);
-    return identity === site.released && checkIn ? { ...report, checkIn: asReleased(checkIn) } : report;
+    return report;
   };
 
   const simulation: Simulation = await Simulation.open({
@@ -164,24 +162,6 @@ export async function openScene(site: SiteConfiguration, options: SceneOptions =
         ...(monitors.get(identity)?.node.errors.slice(-3) ?? []),
       ].join('\n'),
   };
-}
-
-/** Removes the fields that released agents do not send. */
-function asReleased<T extends object>(message: T): T {
-  const copy = { ...message };
-  for (const field of [
-    'installation',
-    'installationDigest',
-    'factsDigest',
-    'outsideValidity',
-    'secrets',
-    'reconnectCheck',
-    'attributeResets',
-    'keepsIdentity',
-    'ecKeys',
-  ])
-    Reflect.deleteProperty(copy, field);
-  return copy;
 }
 
 /** Advances time until an operator's command has settled. */

@@ -52,8 +52,8 @@ export class SiteConfiguration {
   profiles: ProfileSource | undefined;
   readonly authorities: Authorities;
   readonly caFiles = new CaFiles();
-  /** The node that behaves like a released agent. Its claims and directory never change. */
-  released: string | undefined;
+  /** The node whose agent is too old to be configured. */
+  oldAgent: string | undefined;
   readonly identities: readonly string[];
   /** By node: keys that replace those of its profile from the next edit on. */
   readonly overrides: Record<string, object> = {};
@@ -68,15 +68,13 @@ export class SiteConfiguration {
   readonly #folder = memoryDirectory();
   readonly #disks = memoryDirectory();
 
-  private constructor(authorities: Authorities, released: string | undefined, nodes: number) {
+  private constructor(authorities: Authorities, nodes: number) {
     this.identities = Array.from({ length: nodes }, (_, index) => `n${index + 1}.example.net`);
     this.authorities = authorities;
-    this.released = released;
   }
 
   static async open(
     hasProfiles: boolean,
-    released: string | undefined,
     nodes: number = identities.length,
     proxies: readonly string[] = [],
     isPublished = false,
@@ -85,7 +83,6 @@ export class SiteConfiguration {
     const tls = { current: await newAuthority(clock.now()) };
     const site = new SiteConfiguration(
       { tls, ssh: { current: generateKeyPairSync('ed25519').privateKey } },
-      released,
       nodes,
     );
     site.proxies = proxies;
@@ -111,9 +108,8 @@ export class SiteConfiguration {
 
   /** Returns what a version grants to one node. */
   grant(identity: string, version = this.latest): Version {
-    const { collective, directory } = identity === this.released ? first : version;
     const password = this.#hasSecrets && this.proxies.includes(identity) ? version.password : undefined;
-    return { ...version, names: [identity, ...version.names].sort(), collective, directory, password };
+    return { ...version, names: [identity, ...version.names].sort(), password };
   }
 
   diskOf(identity: string): DirectoryDisk {

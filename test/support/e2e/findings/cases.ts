@@ -66,6 +66,21 @@ export const cases: readonly FindingCase[] = [
     commands: ['update'],
   },
   {
+    code: 'AGENT_TOO_OLD',
+    ends: 'with an update that names a later agent',
+    cause: async (node, { site }) => {
+      const agent = await node.installPackage();
+      await node.setProfile();
+      agent.start();
+      await eventually('the node', async () => (await site.record(node.identity))?.health === 'WELL');
+      await agent.stop();
+      agent.makeTooOld();
+      agent.start();
+    },
+    repair: async (node) => node.setProfile({ agent_release: await node.packagedAgent.release('1.1.0') }),
+    commands: ['update'],
+  },
+  {
     code: 'ROLLBACK_FAILED',
     ends: 'with a forced update, also after a revert',
     cause: (node, scene) => failUpdate(node, scene, 'activate', 'rollback'),

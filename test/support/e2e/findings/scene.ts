@@ -153,6 +153,11 @@ export class SceneNode {
     return await this.#packaged.install();
   }
 
+  get packagedAgent(): PackagedAgent {
+    if (this.#packaged === undefined) throw new Error('the node has no package');
+    return this.#packaged;
+  }
+
   async boot(settings: Settings = {}): Promise<void> {
     await this.start(await this.prepare(settings));
   }
