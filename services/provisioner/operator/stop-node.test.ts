@@ -82,6 +82,7 @@ describe('reprovision', () => {
     await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'FEATURE_MISSING' });
     expect(harness.node.count('reprovision')).toBe(0);
     harness.action = 'RESTART';
+    harness.node.provisioning = true;
     expect(await harness.run()).toMatchObject({ message: 'restarting' });
   });
 

@@ -68,7 +68,6 @@ describe('a reply to Identify', () => {
       ed25519: false,
       pki: false,
       upgrades: false,
-      files: false,
     });
     const features = { jwt: true, ed25519: false, pki: true, upgrades: false, files: true };
     expect(toNodeDescription({ ...identified, features }).features).toEqual(features);
