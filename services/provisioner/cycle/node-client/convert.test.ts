@@ -69,7 +69,7 @@ describe('a reply to Identify', () => {
       pki: false,
       upgrades: false,
     });
-    const features = { jwt: true, ed25519: false, pki: true, upgrades: false, files: true };
+    const features = { jwt: true, ed25519: false, pki: true, upgrades: false, ecKeys: true };
     expect(toNodeDescription({ ...identified, features }).features).toEqual(features);
   });
 });
