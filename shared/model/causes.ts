@@ -167,9 +167,17 @@ export const runFailures = {
     meaning: 'the node is no longer in provisioning mode',
     remedy: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
   },
+  AGENT_TOO_OLD: {
+    meaning: 'its agent is too old',
+    remedy: [
+      "Upgrade the agent's package on the node",
+      step('EDIT', 'If the node is managed, set agent_release in SOURCE instead'),
+    ],
+    rollout: 'EXEMPT',
+  },
   FEATURE_MISSING: {
     meaning: 'the agent lacks a required feature',
-    remedy: 'Give the node a provisioning token, upgrade its agent, make it managed, or disable the feature',
+    remedy: 'Give the node a provisioning token, make it managed, or disable the feature',
   },
   PROOF_INVALID: {
     meaning: 'the node has a different provisioning secret',

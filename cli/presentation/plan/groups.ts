@@ -89,7 +89,7 @@ export function planWarning(
   const failing = names(({ selected, result }) => selected === true && failingResults.includes(result));
   if (failing.length === 0) return '';
   const editNote = isPublishing ? ' An edit of the profiles needs "slipway apply".' : '';
-  return `The update would fail on ${list(failing)}, which stops a rollout. Correct that first, or leave the nodes out with --exclude.${editNote}`;
+  return `The update would fail on ${list(failing)}, which can stop a rollout. Correct that first, or leave the nodes out with --exclude.${editNote}`;
 }
 
 /** Returns one warning for all nodes whose hooks could keep the provisioner from dialling them, or none. It is not a full sentence. */

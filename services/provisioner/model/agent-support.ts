@@ -4,7 +4,10 @@ import type { NodeFeatures } from './node-agent.ts';
 
 export const oldestAgent = '0.7.0';
 
-export const oldAgentMessage = `the node's agent is older than ${oldestAgent}; upgrade its package, or set agent_release if the node is managed`;
+export const oldAgentFailure = {
+  reason: 'AGENT_TOO_OLD',
+  message: `the node's agent is older than ${oldestAgent}; upgrade its package, or set agent_release if the node is managed`,
+} as const;
 
 /** Decides by a feature that is new in that release, because an upgrade hook can change the version that a node reports. */
 export function isOldAgent(features: NodeFeatures): boolean {

@@ -26,7 +26,7 @@ export type DeferralCause = keyof typeof deferrals;
 /** Why an update or a renewal failed, in addition to the reasons of other runs. */
 export type UpdateFailureReason =
   | 'NOT_UPDATABLE'
-  | 'FEATURE_MISSING'
+  | 'AGENT_TOO_OLD'
   | 'PROFILES_CHANGED'
   | 'PLAN_CHANGED'
   | 'PROFILE_LOST'

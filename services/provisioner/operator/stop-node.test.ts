@@ -79,7 +79,7 @@ describe('reprovision', () => {
   test('sends no call to an agent that is too old to be configured again, which can still be restarted', async () => {
     const harness = new Harness();
     harness.node.features = { ...harness.node.features, ecKeys: undefined };
-    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'FEATURE_MISSING' });
+    await expect(harness.run()).rejects.toMatchObject({ kind: 'NOT_NOW', reason: 'AGENT_TOO_OLD' });
     expect(harness.node.count('reprovision')).toBe(0);
     harness.action = 'RESTART';
     harness.node.provisioning = true;

@@ -8,7 +8,7 @@ import type { Secret } from '../../../shared/trust/secret.ts';
 import type { Fences } from '../cycle/run/fences.ts';
 import { classifyFailure, mayHaveHadEffect } from '../cycle/run/retry/retry-policy.ts';
 import { Session } from '../cycle/run/session.ts';
-import { isOldAgent, oldAgentMessage } from '../model/agent-support.ts';
+import { isOldAgent, oldAgentFailure } from '../model/agent-support.ts';
 import { keyMismatch } from '../model/binding.ts';
 import { ControlError } from '../model/control-error.ts';
 import type { StopAction } from '../model/event.ts';
@@ -90,8 +90,8 @@ export async function stopNode(
         throw new ControlError('NOT_NOW', 'JOIN_JWT_MISSING', message);
       }
       if (action === 'REPROVISION' && isOldAgent(identified.found.features)) {
-        const message = `${identity} was sent no command, because it could stay unconfigured: ${oldAgentMessage}`;
-        throw new ControlError('NOT_NOW', 'FEATURE_MISSING', message);
+        const message = `${identity} was sent no command, because it could stay unconfigured: ${oldAgentFailure.message}`;
+        throw new ControlError('NOT_NOW', oldAgentFailure.reason, message);
       }
       const { address, certificateSha256, found } = identified;
       const boot = { address, certificateSha256, bootId: found.bootId };

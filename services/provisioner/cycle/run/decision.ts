@@ -11,7 +11,7 @@ import { TrustError } from '../../../../shared/trust/trust-error.ts';
 import type { CertificateGuard } from '../../content/certificates/certificate-guard.ts';
 import type { IssueFailure, Issuer } from '../../content/certificates/issuer.ts';
 import { type ExpiryRule, serverClaimsOf } from '../../content/tokens/server-claims.ts';
-import { isOldRelease, oldAgentMessage, oldestAgent } from '../../model/agent-support.ts';
+import { isOldRelease, oldAgentFailure, oldestAgent } from '../../model/agent-support.ts';
 import type { HelperReply, NodeSupport } from '../../model/helper.ts';
 import { maxConsecutiveUpgrades } from '../../model/node-past.ts';
 import { type Outcome, refusalReason } from '../../model/outcome.ts';
@@ -93,7 +93,7 @@ export interface CredentialsRefusal {
 
 interface ConfigurationRefusal {
   readonly kind: 'FAILED';
-  readonly reason: 'EMPTY_CONFIGURATION' | 'FEATURE_MISSING' | 'CERTIFICATE_DENIED';
+  readonly reason: 'EMPTY_CONFIGURATION' | 'AGENT_TOO_OLD' | 'FEATURE_MISSING' | 'CERTIFICATE_DENIED';
   readonly message: string;
 }
 
@@ -168,19 +168,12 @@ export function configurationRefusal(
   const { configuration, files, issueCertificate } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
-  const missing = whyAgentTooOld(reply, recipient) ?? missingFeature(reply, recipient);
+  const keepsOldAgent = recipient.nodeHasOldAgent && reply.managed?.agent_release === undefined;
+  if (keepsOldAgent && !recipient.isRenewal) return { kind: 'FAILED', ...oldAgentFailure };
+  const missing = missingFeature(reply, recipient);
   if (missing !== undefined) return { kind: 'FAILED', reason: 'FEATURE_MISSING', message: missing };
   if (configuration.size > 0 || files.length > 0 || issueCertificate) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
-}
-
-/** Checks the agent that will run the configuration: the one that `agent_release` names, or else the node's own. */
-function whyAgentTooOld({ managed }: HelperReply, recipient: Recipient): string | undefined {
-  if (recipient.isRenewal) return undefined;
-  const version = managed?.agent_release?.version;
-  if (version === undefined) return recipient.nodeHasOldAgent ? oldAgentMessage : undefined;
-  if (!isOldRelease(version)) return undefined;
-  return `agent_release names ${version}, which is too old; name ${oldestAgent} or later`;
 }
 
 function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
@@ -193,10 +186,14 @@ function whyNotManageable(managed: ManagedSettings, node: NodeSupport): string |
   const { nodeIsManaged, nodeArchitecture: architecture } = node;
   if (nodeIsManaged === false)
     return `the configuration has ${Object.keys(managed).join(' and ')}, which only a managed node accepts; set "managed: true" in the node's agent.yaml, or give the node another profile`;
-  if (managed.agent_release === undefined || architecture === undefined) return undefined;
+  const { agent_release: release } = managed;
+  if (release === undefined) return undefined;
+  if (isOldRelease(release.version))
+    return `agent_release names ${release.version}, which is too old; name ${oldestAgent} or later`;
+  if (architecture === undefined) return undefined;
   if (architecture === null)
     return 'the configuration has agent_release, but the agent cannot replace itself; install it from an agent package, and run it with its systemd unit';
-  return managed.agent_release[architecture]
+  return release[architecture]
     ? undefined
     : `agent_release has no archive for the node's architecture, ${architecture}`;
 }

@@ -7,7 +7,7 @@ const certificateOnly = parseReply('{"issue_certificate": {"ssh": true}}');
 
 test.each([
   [false, undefined, undefined],
-  [true, undefined, 'FEATURE_MISSING'],
+  [true, undefined, 'AGENT_TOO_OLD'],
   [true, '0.7.0', undefined],
   [true, '0.10.0', undefined],
   [true, '1.0.0-rc.1', undefined],
@@ -24,7 +24,7 @@ test.each([
 test('a run sends an old agent no configuration', async () => {
   const harness = new RunHarness();
   harness.node.features = { ...harness.node.features, ecKeys: undefined };
-  expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'FEATURE_MISSING' });
+  expect((await harness.run()).outcome).toMatchObject({ kind: 'FAILED', reason: 'AGENT_TOO_OLD' });
   expect(harness.node.count('configure')).toBe(0);
 });
 

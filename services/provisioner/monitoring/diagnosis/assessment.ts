@@ -47,10 +47,12 @@ export function agentTooOld({ record: { assessment } }: Subject): Detected {
   return { cause: `has an agent older than ${oldestAgent}, which gets only renewals and its own upgrade` };
 }
 
+/** The reasons that have a finding of their own. */
+const ownFindings: readonly (string | undefined)[] = [refusalReason, 'SECRET_MISSING', 'AGENT_TOO_OLD'];
+
 export function updateBlocked(subject: Subject): Detected {
   const { isBlocked, isProfileLost, isFrozen, reason, inputs } = obstacleOf(subject) ?? {};
-  if (!isBlocked || isProfileLost || isFrozen || reason === refusalReason || reason === 'SECRET_MISSING')
-    return undefined;
+  if (!isBlocked || isProfileLost || isFrozen || ownFindings.includes(reason)) return undefined;
   const code = plannedCause(reason, inputs?.profile, subject.site.traits);
   const { cause, remedy = [] } = explain(subject, 'cannot be updated', code);
   return { cause, reason, advice: code === 'NO_PROFILE' ? remedy : [showMessage, remedy] };

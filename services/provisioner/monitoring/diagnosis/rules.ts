@@ -160,11 +160,7 @@ const table = {
     title: 'with an agent that is too old',
     meaning:
       "An enrolled node's agent is [too old](releases.md#compatibility) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
-    advice: [
-      "Upgrade the agent's package on the node",
-      step('EDIT', 'If the node is managed, set agent_release in SOURCE instead'),
-      updates.retry,
-    ],
+    advice: [causes.AGENT_TOO_OLD.remedy, updates.retry],
     detect: assessment.agentTooOld,
   },
   UPDATE_BLOCKED: {
@@ -174,7 +170,6 @@ const table = {
     meaning:
       "An update would fail, or the helper would defer it, as after a mistake in a template. Ends when the node's plan has no failure",
     advice: [assessment.showMessage, 'Correct its cause'],
-    follows: ['AGENT_TOO_OLD'],
     groupAdvice: listReasons,
     isPlanResult: true,
     blocksUpdates: true,

@@ -219,10 +219,10 @@ test('predicts PROVISIONED for a reply that has only files', async () => {
   expect(run.message).toContain('with 1 file and restarted');
 });
 
-test("predicts FEATURE_MISSING if the last run showed that the host's agent is too old", async () => {
+test("predicts AGENT_TOO_OLD if the last run showed that the host's agent is too old", async () => {
   const inputs = { of: () => ({ ...known, nodeHasOldAgent: true }) };
   const run = await new Harness().run({ files }, { kind: 'HOST', identity }, { inputs });
-  expect(run).toMatchObject({ outcome: 'FAILED', reason: 'FEATURE_MISSING' });
+  expect(run).toMatchObject({ outcome: 'FAILED', reason: 'AGENT_TOO_OLD' });
 });
 
 test('predicts that a certificate with a role fails the run', async () => {

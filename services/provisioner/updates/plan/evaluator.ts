@@ -286,8 +286,9 @@ export class Evaluator {
       now: Math.floor(clock.now() / 1_000),
     });
     const isUnchanged = verdict.result === 'UNCHANGED';
-    // An unchanged node is sent no update, so its agent cannot refuse any path.
-    const isHarmless = isUnchanged && failure?.refusedPaths !== undefined;
+    // An unchanged node is sent no update, so its agent's limits do not matter.
+    const isAgentLimit = failure?.refusedPaths !== undefined || failure?.reason === 'AGENT_TOO_OLD';
+    const isHarmless = isUnchanged && isAgentLimit;
     if (failure && !isHarmless) return failure;
 
     if (isPlan && verdict.result === 'CHANGED') return { ...verdict, effects: effectsOf(update) };

@@ -189,7 +189,8 @@ export function storedVerdict(record: NodeRecord, now: number): Verdict | undefi
   if (assessment?.inputs?.profile !== profile) return undefined;
   if (isOpen(update)) return undefined;
   if (!isUpToDate(conditionOf(record, now))) return undefined;
-  return { result: 'UNCHANGED', profile, supersedes: assessment.supersedes };
+  const { supersedes, hasOldAgent } = assessment;
+  return { result: 'UNCHANGED', profile, supersedes, ...(hasOldAgent && { hasOldAgent }) };
 }
 
 function conditionFor({ installation }: NodeRecord, verdict: Verdict, authorities: Authorities): Assessment {

@@ -113,5 +113,7 @@ function breakageOf({
   hiddenFailure,
 }: Verdict): string | undefined {
   if (previousProfile && !profile) return 'PROFILE_LOST';
+  // Such a node accepts no change, so it must not keep one from the other nodes.
+  if (reason === 'AGENT_TOO_OLD') return undefined;
   return result === 'FAILED' || result === 'REFUSED' || result === 'DEFERRED' ? reason : hiddenFailure;
 }

@@ -11,7 +11,7 @@ import { refusalOfReply, sendConfiguration } from '../../cycle/run/steps/configu
 import { downloadRelease } from '../../cycle/run/steps/download-release.ts';
 import { identify } from '../../cycle/run/steps/identify.ts';
 import { storeDelivery, storeUnavailable } from '../../cycle/run/steps/store-delivery.ts';
-import { oldAgentMessage } from '../../model/agent-support.ts';
+import { oldAgentFailure } from '../../model/agent-support.ts';
 import type { Rejection } from '../../model/binding.ts';
 import type { NodeDescription } from '../../model/node-agent.ts';
 import { askForRenewal } from './ask-for-renewal.ts';
@@ -88,8 +88,7 @@ function checkUpdatable(node: NodeDescription, runId: RunId): UpdateVerdict | un
   if (node.provisioning) return notUpdatable('the node is in provisioning mode');
   if (node.enrolment !== 'bound') return notUpdatable('the name is not bound to the node key');
   // Even a renewal needs the node's own list of its credentials.
-  if (!node.features.installation)
-    return { kind: 'DECLINED', reason: 'FEATURE_MISSING', message: oldAgentMessage };
+  if (!node.features.installation) return { kind: 'DECLINED', ...oldAgentFailure };
   return node.updateRunId === runId ? { kind: 'INSTALLED' } : undefined;
 }
 

@@ -52,7 +52,7 @@ test('a node with a secret renews while its agent is too old for an update', asy
   await complete(scene, scene.operator()?.update(node.identity, true));
   await simulation.advance(reportingMs);
   expect(simulation.faults.count(node.identity, 'Configure')).toBe(2);
-  expect(simulation.provisioner?.records.get(node.identity)?.update?.reason).toBe('FEATURE_MISSING');
+  expect(simulation.provisioner?.records.get(node.identity)?.update?.reason).toBe('AGENT_TOO_OLD');
   await expectValidFor(scene, 2 * lifetimesMs.ssh);
 });
 
