@@ -120,6 +120,12 @@ describe('the plan', () => {
     },
   );
 
+  test('a node whose agent is too old fails, and the rollout goes on', async () => {
+    const { site, roll } = await open();
+    site.oldAgent = n1;
+    expect(await roll()).toMatchObject({ updated: '-+++', failed: 1, reasons: { [n1]: 'AGENT_TOO_OLD' } });
+  });
+
   test('a certificate is removed only if the plan says so, or on request', async () => {
     const { site, roll, update, backUp } = await open();
     const restore = await backUp();
