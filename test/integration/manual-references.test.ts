@@ -39,5 +39,5 @@ test('every page and section that the source names exists', () => {
 test("the manual's contents link to every page", () => {
   const { text } = new Page('docs/README.md');
   const pages = allPages('docs').map(({ path }) => relative('docs', path));
-  expect(pages.filter((path) => !text.includes(`](${path})`))).toEqual(['README.md', 'design.md']);
+  expect(pages.filter((path) => !text.includes(`](${path})`))).toEqual(['README.md']);
 });
