@@ -41,6 +41,12 @@ async function clientTarball(): Promise<string> {
   ).trim();
 }
 
+/** Returns the file to which Node.js resolves an import path in the project, or the code of its error. */
+async function resolveIn(project: string, path: string): Promise<string> {
+  const script = 'try { require.resolve(process.argv[1]) } catch (error) { error.code }';
+  return (await run(project, process.execPath, '--print', script, path)).trim();
+}
+
 let packedFiles: string[];
 
 test('npm pack includes no tests, untracked files or native code', { tags: 'extended' }, async () => {
@@ -78,21 +84,43 @@ for (const { source, spec, tags } of [
       await run(project, 'npm', 'install', await spec());
     });
 
-    test('gives a project the command, the contracts and the generated code', async () => {
+    test('gives a project the command and the generated code', async () => {
       const demo = await run(project, join(project, 'node_modules/.bin/slipway'), 'demo');
       expect(demo).toContain('25 of 25 nodes confirmed');
       expect(demo).toContain('slipway demo --profiles node_modules/slipway/examples/site');
       expect(demo).toContain('read node_modules/slipway/docs/tutorial.md');
       const imports = `
-      require.resolve('slipway/proto/slipway/node/v1/node.proto');
-      require.resolve('slipway/package.json');
-      require.resolve('slipway/dist/cli/ui/assets/index.html');
-      require.resolve('slipway/dist/services/provisioner/main');
-      require.resolve('slipway/dist/shared/gen/slipway/provisioner/v1/events.d.ts');
       import('slipway/dist/shared/gen/slipway/provisioner/v1/events.js').then((events) => console.log(Object.keys(events)));`;
       expect(await run(project, process.execPath, '--eval', imports)).toContain(
         'ProvisioningEventServiceClient',
       );
+    });
+
+    test.each([
+      'slipway',
+      'slipway/dist/client/index.js',
+      'slipway/dist/shared/gen/slipway/provisioner/v1/events',
+      'slipway/dist/shared/gen/slipway/provisioner/v1/events.js',
+      'slipway/dist/shared/gen/slipway/provisioner/v1/events.d.ts',
+      'slipway/proto/slipway/node/v1/node.proto',
+      'slipway/proto/descriptors.binpb',
+      'slipway/dist/cli/main.js',
+      'slipway/dist/services/agent/main.js',
+      'slipway/dist/services/discovery/main.js',
+      'slipway/dist/services/mock-node/main.js',
+      'slipway/dist/services/provisioner/main.js',
+      'slipway/package.json',
+    ])('exports %s', async (path) => {
+      expect(await resolveIn(project, path)).toContain(join(project, 'node_modules/slipway/'));
+    });
+
+    test.each([
+      'slipway/dist/cli/files/project-root.js',
+      'slipway/dist/cli/ui/assets/index.html',
+      'slipway/dist/services/provisioner/content/helper/spawner/main.js',
+      'slipway/docs/README.md',
+    ])('does not export %s', async (path) => {
+      expect(await resolveIn(project, path)).toBe('ERR_PACKAGE_PATH_NOT_EXPORTED');
     });
 
     test('provisions a real agent', () => expectProvisionedAgent(join(project, 'node_modules/.bin/slipway')));
@@ -128,9 +156,15 @@ describe('installing only the client', () => {
   });
 
   test('gives a project the contracts', async () => {
-    const script = "require.resolve('slipway-client/proto/slipway/provisioner/v1/events.proto')";
-    const path = await run(project, process.execPath, '--print', script);
-    expect(readFileSync(path.trim(), 'utf8')).toContain('service ProvisioningEventService');
+    const path = await resolveIn(project, 'slipway-client/proto/slipway/provisioner/v1/events.proto');
+    expect(readFileSync(path, 'utf8')).toContain('service ProvisioningEventService');
+  });
+
+  test('exports its package.json, but not the modules of the client', async () => {
+    expect(await resolveIn(project, 'slipway-client/package.json')).toContain(project);
+    expect(await resolveIn(project, 'slipway-client/dist/client/transport.js')).toBe(
+      'ERR_PACKAGE_PATH_NOT_EXPORTED',
+    );
   });
 
   test('lets a strict TypeScript program receive every event across kills', () =>
