@@ -229,7 +229,7 @@ export interface CallInNodesResponse {
   expected: string[];
   /** The expected nodes that have checked in, but have found no place in the pool of streams or have lost theirs. */
   waiting: string[];
-  /** Not set by release 0.4.0. */
+  /** The capacity of this instance. */
   capacity: InstanceCapacity | undefined;
 }
 

@@ -170,7 +170,7 @@ export interface NodeKeyProof {
   signature: Buffer;
 }
 
-/** The optional features of an agent. */
+/** The features of an agent. development/write-an-agent.md says which ones are required. */
 export interface Features {
   /** True if the agent has a provisioning token and implements GetJwt. */
   jwt: boolean;
@@ -180,11 +180,11 @@ export interface Features {
   pki: boolean;
   /** True if the agent implements UpdateRelease. */
   upgrades: boolean;
-  /** True if the agent installs ConfigureRequest.files. The provisioner sends no files otherwise. */
+  /** True if the agent installs ConfigureRequest.files. */
   files?:
     | boolean
     | undefined;
-  /** True if the agent applies ConfigureRequest.directories. The provisioner sends none otherwise. */
+  /** True if the agent applies ConfigureRequest.directories. */
   directories?:
     | boolean
     | undefined;
@@ -243,7 +243,10 @@ export interface Features {
   secretValues?:
     | boolean
     | undefined;
-  /** True if the agent accepts an EC key in ConfigureRequest.key_pem. */
+  /**
+   * True if the agent accepts an EC key in ConfigureRequest.key_pem. The provisioner takes an agent without it for older
+   * than 0.7.0, and sends it only renewals and its own upgrade.
+   */
   ecKeys?: boolean | undefined;
 }
 
@@ -358,7 +361,7 @@ export interface PrepareCertificatesRequest {
   sshDirectory: string;
   /**
    * The name of the certificate that the TLS key is for. A run makes one call for each of up to 16 names, and the
-   * agent keeps a key for each. Sent only with Features.named_certificates.
+   * agent keeps a key for each.
    */
   tlsName?:
     | string
@@ -421,7 +424,7 @@ export interface ConfigureRequest {
    */
   configurationJson: string;
   /**
-   * A private key as legacy encrypted PEM with AES-256-CBC: RSA in PKCS#1 or, with Features.ec_keys, EC in SEC1.
+   * A private key as legacy encrypted PEM with AES-256-CBC: RSA in PKCS#1, or EC in SEC1.
    * The passphrase is the raw X25519 shared secret of the two keys below. Empty if there is no key.
    */
   keyPem: string;
@@ -441,11 +444,11 @@ export interface ConfigureRequest {
   actionPolicies: { [key: string]: string };
   /** Open Policy Agent policies by file name. Each name ends in ".rego". */
   opaPolicies: { [key: string]: string };
-  /** Other files to install in the same commit. Sent only to agents that announce Features.files. */
+  /** Other files to install in the same commit. */
   files?:
     | FileList
     | undefined;
-  /** Directories to set up in the same commit. Sent only to agents that announce Features.directories. */
+  /** Directories to set up in the same commit. */
   directories?:
     | DirectoryList
     | undefined;
@@ -481,12 +484,12 @@ export interface ConfigureRequest {
     | undefined;
   /**
    * Like `tls_key`, for each named certificate. In a combined file, the certificates precede the public key, and the
-   * agent replaces only the key. Sent only with Features.named_certificates.
+   * agent replaces only the key.
    */
   namedKeys?:
     | FileList
     | undefined;
-  /** Set if the configuration contains secrets. Sent only with Features.secrets. */
+  /** Set if the configuration contains secrets. */
   secrets?:
     | SecretUse
     | undefined;

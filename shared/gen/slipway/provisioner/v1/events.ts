@@ -92,9 +92,9 @@ export const EventType = {
   PAUSED: 12,
   /** RESUMED - An operator resumed the provisioner. */
   RESUMED: 13,
-  /** LEADER_WON - Reserved for leader election, and never emitted. */
+  /** LEADER_WON - Not used. */
   LEADER_WON: 14,
-  /** LEADER_LOST - Reserved for leader election, and never emitted. */
+  /** LEADER_LOST - Not used. */
   LEADER_LOST: 15,
   /** BREAKER_OPENED - The helper's circuit breaker opened after consecutive failures. */
   BREAKER_OPENED: 16,
@@ -271,7 +271,7 @@ export const ReleaseCause = {
   QUEUE_FULL: 6,
   /** OPERATOR - An operator released the host. */
   OPERATOR: 7,
-  /** LEADERSHIP_LOST - This provisioner lost leadership. Reserved for leader election. */
+  /** LEADERSHIP_LOST - Not used. */
   LEADERSHIP_LOST: 8,
   UNRECOGNIZED: -1,
 } as const;
@@ -920,7 +920,7 @@ export interface ActivationFailed {
     | undefined;
   /**
    * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
-   * ACTIVATION_FAILED. Not set in events from older versions.
+   * ACTIVATION_FAILED. Events that an older release wrote can lack it.
    */
   reason?:
     | string
@@ -1127,11 +1127,11 @@ export interface UpdateFailed {
   cause?: string | undefined;
 }
 
-/** This provisioner became the leader. Never emitted by this version, which has no leader election. */
+/** Not used. */
 export interface LeaderWon {
 }
 
-/** This provisioner lost leadership. Never emitted by this version. */
+/** Not used. */
 export interface LeaderLost {
   /** A human-readable description of the cause. */
   message: string;

@@ -13,7 +13,7 @@ export const protobufFileName = "slipway/provisioner/v1/findings.proto";
 
 /** The summary of a node's findings. The most urgent finding decides it. */
 export const NodeHealth = {
-  /** UNSPECIFIED - Sent only by older provisioners. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
   /** WELL - The node is configured, and nothing is known to be wrong with it. */
   WELL: 1,

@@ -148,7 +148,7 @@ export namespace NodeOrder {
 /**
  * Selects records. A record must match every field that is set.
  *
- * An older provisioner ignores the fields from `profiles` on, so check `applied_filters` in each response. In a cluster,
+ * Each response's `applied_filters` names the fields from `profiles` on that were applied. In a cluster,
  * each node's owner evaluates them. The call then fails with UNAVAILABLE if an owner does not answer, and with
  * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD or PROFILES_DIFFER if one would give another result.
  */
@@ -166,10 +166,7 @@ export interface NodeFilter {
   labels: { [key: string]: string };
   /** The identity must be one of these. At most 1000. */
   identities: string[];
-  /**
-   * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
-   * An older provisioner ignores this field, so check `expiry_filtered` in the response.
-   */
+  /** The node's credentials must expire, or have expired, at or before this time, and the node must not be retired. */
   expiresBy?:
     | Date
     | undefined;
@@ -421,7 +418,7 @@ export interface ListNodeRecordsRequest {
   pageToken: string;
   /**
    * The order, which must be the same for all pages. A record whose value changes between two pages may be
-   * skipped or repeated. An older provisioner ignores this field and `descending`, so check `sorted` in the response.
+   * skipped or repeated.
    */
   order?:
     | NodeOrder
@@ -454,10 +451,7 @@ export interface ListNodeRecordsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
-  /**
-   * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
-   * older provisioner does not set it.
-   */
+  /** For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. */
   position?:
     | LogPosition
     | undefined;
@@ -529,7 +523,7 @@ export interface GetFleetHealthResponse {
   /**
    * The number of nodes in the whole site that the provisioner has yet to compare with what it would deliver. Not set if
    * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
-   * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
+   * before you act on it. It omits nodes that only await their own check-in.
    */
   unassessed?:
     | number
@@ -3900,8 +3894,8 @@ export const FleetServiceService = {
    * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
    *
    * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
-   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
-   * too old).
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent
+   * lacks the call).
    */
   getHookOutput: {
     path: "/slipway.provisioner.v1.FleetService/GetHookOutput" as const,
@@ -3950,8 +3944,8 @@ export interface FleetServiceServer extends UntypedServiceImplementation {
    * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
    *
    * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
-   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
-   * too old).
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent
+   * lacks the call).
    */
   getHookOutput: handleUnaryCall<GetHookOutputRequest, GetHookOutputResponse>;
 }
@@ -4089,8 +4083,8 @@ export interface FleetServiceClient extends Client {
    * Emits HOOK_OUTPUT_REQUEST before it contacts the node. The site neither stores nor logs the output.
    *
    * Fails with NOT_FOUND if the node has no recorded address, with UNAVAILABLE if it does not respond, and with
-   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent is
-   * too old).
+   * FAILED_PRECONDITION and one of the reasons NODE_RETIRED, NOT_MANAGED, NOT_ENROLLED and FEATURE_MISSING (its agent
+   * lacks the call).
    */
   getHookOutput(
     request: GetHookOutputRequest,

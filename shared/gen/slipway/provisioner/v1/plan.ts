@@ -109,7 +109,7 @@ export interface NodePlan {
   previousProfile?:
     | string
     | undefined;
-  /** True if applying the plan includes the node. Not set by older provisioners. */
+  /** True if applying the plan includes the node. */
   selected?:
     | boolean
     | undefined;
@@ -173,7 +173,7 @@ export interface PlanEffects {
    * managed node loses the service or its former paths.
    */
   possibleServices: string[];
-  /** True if the site has a reconnect_timeout, but the agent is too old to roll back an update that cuts it off. */
+  /** Not used. */
   lacksReconnectCheck?:
     | boolean
     | undefined;
@@ -185,7 +185,7 @@ export interface PlanEffects {
   resetsTruncated?:
     | boolean
     | undefined;
-  /** True if the update writes another name to /etc/hostname, and the agent is too old to keep the node's identity then. */
+  /** Not used. */
   mayLoseIdentity?:
     | boolean
     | undefined;

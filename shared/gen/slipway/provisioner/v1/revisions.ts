@@ -26,7 +26,7 @@ export const protobufFileName = "slipway/provisioner/v1/revisions.proto";
 
 /** The result of a change. It follows the change's rollout, also if that is resumed. */
 export const ChangeResult = {
-  /** UNSPECIFIED - Sent only by older provisioners. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: 0,
   /** RUNNING - The change is selecting or updating its nodes. */
   RUNNING: 1,
@@ -65,11 +65,11 @@ export interface Revision {
     | undefined;
   /** As in PublishRevisionRequest. A request with `commit_only` replaces it. */
   commit: string;
-  /** The ID of the change that published it. Not set by older provisioners. */
+  /** The ID of the change that published it. */
   change?:
     | string
     | undefined;
-  /** That change's result. Not set by older provisioners. */
+  /** That change's result. */
   result?:
     | ChangeResult
     | undefined;
@@ -138,10 +138,7 @@ export interface ProposeRevisionResponse {
    * same files again corrects both.
    */
   needsPublishing: boolean;
-  /**
-   * The setting `require_newer_commit`. The caller enforces it, because the provisioner has no git history. Not set by
-   * older provisioners, which also ignore `commit_only`.
-   */
+  /** The setting `require_newer_commit`. The caller enforces it, because the provisioner has no git history. */
   requireNewerCommit?: boolean | undefined;
 }
 

@@ -72,9 +72,9 @@ export const EventType = {
   PAUSED: "PAUSED",
   /** RESUMED - An operator resumed the provisioner. */
   RESUMED: "RESUMED",
-  /** LEADER_WON - Reserved for leader election, and never emitted. */
+  /** LEADER_WON - Not used. */
   LEADER_WON: "LEADER_WON",
-  /** LEADER_LOST - Reserved for leader election, and never emitted. */
+  /** LEADER_LOST - Not used. */
   LEADER_LOST: "LEADER_LOST",
   /** BREAKER_OPENED - The helper's circuit breaker opened after consecutive failures. */
   BREAKER_OPENED: "BREAKER_OPENED",
@@ -251,7 +251,7 @@ export const ReleaseCause = {
   QUEUE_FULL: "QUEUE_FULL",
   /** OPERATOR - An operator released the host. */
   OPERATOR: "OPERATOR",
-  /** LEADERSHIP_LOST - This provisioner lost leadership. Reserved for leader election. */
+  /** LEADERSHIP_LOST - Not used. */
   LEADERSHIP_LOST: "LEADERSHIP_LOST",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
@@ -934,7 +934,7 @@ export interface ActivationFailed {
     | undefined;
   /**
    * ROLLBACK_FAILED if the node could not restore its files or its workload, which may be down. Otherwise
-   * ACTIVATION_FAILED. Not set in events from older versions.
+   * ACTIVATION_FAILED. Events that an older release wrote can lack it.
    */
   reason?:
     | string
@@ -1141,11 +1141,11 @@ export interface UpdateFailed {
   cause?: string | undefined;
 }
 
-/** This provisioner became the leader. Never emitted by this version, which has no leader election. */
+/** Not used. */
 export interface LeaderWon {
 }
 
-/** This provisioner lost leadership. Never emitted by this version. */
+/** Not used. */
 export interface LeaderLost {
   /** A human-readable description of the cause. */
   message: string;

@@ -7,7 +7,7 @@
 
 /** The summary of a node's findings. The most urgent finding decides it. */
 export const NodeHealth = {
-  /** UNSPECIFIED - Sent only by older provisioners. */
+  /** UNSPECIFIED - Never sent by the provisioner. */
   UNSPECIFIED: "UNSPECIFIED",
   /** WELL - The node is configured, and nothing is known to be wrong with it. */
   WELL: "WELL",

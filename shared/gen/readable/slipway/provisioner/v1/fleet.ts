@@ -130,7 +130,7 @@ export namespace NodeOrder {
 /**
  * Selects records. A record must match every field that is set.
  *
- * An older provisioner ignores the fields from `profiles` on, so check `applied_filters` in each response. In a cluster,
+ * Each response's `applied_filters` names the fields from `profiles` on that were applied. In a cluster,
  * each node's owner evaluates them. The call then fails with UNAVAILABLE if an owner does not answer, and with
  * FAILED_PRECONDITION and the reason MEMBER_TOO_OLD or PROFILES_DIFFER if one would give another result.
  */
@@ -148,10 +148,7 @@ export interface NodeFilter {
   labels: { [key: string]: string };
   /** The identity must be one of these. At most 1000. */
   identities: string[];
-  /**
-   * The node's credentials must expire, or have expired, at or before this time, and the node must not be retired.
-   * An older provisioner ignores this field, so check `expiry_filtered` in the response.
-   */
+  /** The node's credentials must expire, or have expired, at or before this time, and the node must not be retired. */
   expiresBy?:
     | Date
     | undefined;
@@ -403,7 +400,7 @@ export interface ListNodeRecordsRequest {
   pageToken: string;
   /**
    * The order, which must be the same for all pages. A record whose value changes between two pages may be
-   * skipped or repeated. An older provisioner ignores this field and `descending`, so check `sorted` in the response.
+   * skipped or repeated.
    */
   order?:
     | NodeOrder
@@ -436,10 +433,7 @@ export interface ListNodeRecordsResponse {
     | undefined;
   /** The names of the filter's fields from `profiles` on that were set and applied. */
   appliedFilters: string[];
-  /**
-   * For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. An
-   * older provisioner does not set it.
-   */
+  /** For the first page of a snapshot. All pages reflect at least the events up to here, so watch the events after it. */
   position?:
     | LogPosition
     | undefined;
@@ -511,7 +505,7 @@ export interface GetFleetHealthResponse {
   /**
    * The number of nodes in the whole site that the provisioner has yet to compare with what it would deliver. Not set if
    * there are none. While it is set, a filter by `health` or `findings` can select the wrong nodes, so repeat the call
-   * before you act on it. It omits nodes that only await their own check-in, and those of members before 0.6.0.
+   * before you act on it. It omits nodes that only await their own check-in.
    */
   unassessed?:
     | number

@@ -172,7 +172,7 @@ export interface RetireIdentityResponse {
   binding?:
     | Binding
     | undefined;
-  /** The secrets and credentials that remain usable. Not set by releases before 0.6.0. */
+  /** The secrets and credentials that remain usable. */
   remains?: NodeRemains | undefined;
 }
 
@@ -226,7 +226,7 @@ export interface ForgetIdentityRequest {
 
 /** Acknowledges that the name is free. */
 export interface ForgetIdentityResponse {
-  /** It has only the name's own secrets, which its next machine receives. Not set by releases before 0.6.0. */
+  /** It has only the name's own secrets, which its next machine receives. */
   remains?: NodeRemains | undefined;
 }
 

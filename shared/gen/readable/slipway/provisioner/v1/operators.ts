@@ -41,10 +41,7 @@ export interface ListRevokedOperatorsRequest {
 export interface ListRevokedOperatorsResponse {
   /** In any order. */
   revoked: RevokedOperator[];
-  /**
-   * Whether the request's token is revoked, in the store or in revoked_tokens. Not set if the request has no token, or
-   * by releases before 0.6.0.
-   */
+  /** Whether the request's token is revoked, in the store or in revoked_tokens. Not set if the request has no token. */
   tokenRevoked?: boolean | undefined;
 }
 

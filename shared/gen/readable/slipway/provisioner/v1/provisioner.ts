@@ -169,7 +169,7 @@ export interface GetStatusResponse {
   cluster?:
     | ClusterStatus
     | undefined;
-  /** The caller of this RPC. Not set by older provisioners. */
+  /** The caller of this RPC. */
   caller?:
     | Caller
     | undefined;
@@ -191,7 +191,7 @@ export interface GetStatusResponse {
   profiles?:
     | ProfilesStatus
     | undefined;
-  /** The problems that any member reports. Not set by older provisioners. */
+  /** The problems that any member reports. */
   siteProblems?:
     | SiteProblems
     | undefined;
@@ -246,13 +246,13 @@ export interface Caller {
   roles: string[];
 }
 
-/** The pause state. The provisioner is paused if an operator paused it or if it is not the leader. */
+/** The pause state. */
 export interface PauseStatus {
-  /** True if by_operator or not_leader is true. */
+  /** The same as by_operator. */
   paused: boolean;
   /** True if an operator paused the provisioner. */
   byOperator: boolean;
-  /** True if another provisioner is the leader. Always false, because all members of a cluster are active. */
+  /** Not used: always false, because all members of a cluster are active. */
   notLeader: boolean;
   /** When the pause started. Not set if the provisioner is not paused. */
   since?:
@@ -532,7 +532,7 @@ export interface GetHostResponse {
     | undefined;
   /**
    * The node's record, as ListNodeRecords returns it. Its state is the node's; the host's state describes only
-   * scheduling. Not set by older provisioners, or if the record was pruned.
+   * scheduling. Not set if the record was pruned.
    */
   record?:
     | NodeRecord
@@ -582,7 +582,7 @@ export interface Wait {
    * urgent finding, for a caller that does not show findings.
    */
   message: string;
-  /** The part of `message` that describes only the wait. Not set by older provisioners. */
+  /** The part of `message` that describes only the wait. */
   details?: string | undefined;
 }
 
@@ -664,7 +664,7 @@ export interface ResumeRequest {
 
 /** The response to Resume. */
 export interface ResumeResponse {
-  /** The resulting pause state. A provisioner that is not the leader stays paused. */
+  /** The resulting pause state. */
   pause?: PauseStatus | undefined;
 }
 

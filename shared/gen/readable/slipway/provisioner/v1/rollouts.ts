@@ -203,7 +203,7 @@ export interface Rollout {
   change?:
     | string
     | undefined;
-  /** Set together with `undo_revision` since 0.6.0: the ID of the change to pass to ProposeUndo. */
+  /** Set together with `undo_revision`: the ID of the change to pass to ProposeUndo. */
   undoChange?:
     | string
     | undefined;
