@@ -122,7 +122,7 @@ services:
       SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
       # The secret from the provisioning token.
       SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
-      # "optional" also serves older agents, which have no node key.
+      # "optional" also serves nodes without a node key, such as a mock node without --node-key.
       SLIPWAY_NODE_KEYS: optional
       SLIPWAY_PROFILES: /etc/slipway/profiles/profiles.yaml
       SLIPWAY_FEATURES_FILES: "true"

@@ -56,8 +56,6 @@ def load_snapshot(channel: grpc.Channel) -> None:
     fleet = FleetServiceStub(channel)
     request = fleet_pb2.ListNodeRecordsRequest(snapshot=True, page_size=1000)
     page = fleet.ListNodeRecords(request, timeout=60)
-    if not page.HasField("position"):
-        sys.exit("the provisioner is too old to take a snapshot; upgrade it")
     position = page.position
     records = list(page.records)
     while page.next_page_token:
