@@ -28,7 +28,7 @@ export const ServiceReportState = {
   UNSPECIFIED: 0,
   /** REPORTED - The process has reported them. */
   REPORTED: 1,
-  /** OLDER_RELEASE - The process answered, but its release cannot report them. */
+  /** OLDER_RELEASE - Not used. */
   OLDER_RELEASE: 2,
   /** UNREACHABLE - The call failed. */
   UNREACHABLE: 3,

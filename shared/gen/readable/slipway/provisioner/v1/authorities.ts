@@ -11,7 +11,7 @@ export const ServiceReportState = {
   UNSPECIFIED: "UNSPECIFIED",
   /** REPORTED - The process has reported them. */
   REPORTED: "REPORTED",
-  /** OLDER_RELEASE - The process answered, but its release cannot report them. */
+  /** OLDER_RELEASE - Not used. */
   OLDER_RELEASE: "OLDER_RELEASE",
   /** UNREACHABLE - The call failed. */
   UNREACHABLE: "UNREACHABLE",

@@ -577,12 +577,9 @@ export interface Wait {
   until?:
     | Date
     | undefined;
-  /**
-   * A human-readable explanation, with a suggested action if there is one. The first wait's also explains the node's most
-   * urgent finding, for a caller that does not show findings.
-   */
+  /** A human-readable explanation, with a suggested action if there is one. */
   message: string;
-  /** The part of `message` that describes only the wait. */
+  /** The same as `message`. */
   details?: string | undefined;
 }
 
