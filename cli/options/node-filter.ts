@@ -9,6 +9,7 @@ import {
   type NodeFilter,
   NodeState,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
+import { globSyntaxProblem } from '../../shared/model/name-pattern.ts';
 import { recordReasons } from '../presentation/describe/reasons.ts';
 import { enumName } from '../presentation/text/enum-name.ts';
 import { enumListParser } from './enum-option.ts';
@@ -228,7 +229,14 @@ function collectReasons(text: string, before: readonly string[] = []): string[] 
 function parseGlob(text: string, before: string | undefined): string {
   if (text === '') throw new InvalidArgumentError("Expected a pattern, such as 'web-*'.");
   if (before !== undefined) throw new InvalidArgumentError('Only one pattern is allowed.');
-  return text;
+  return validateGlob(text);
+}
+
+/** Returns the glob. It rejects a set such as [!1], which would match 1. @throws InvalidArgumentError */
+export function validateGlob(glob: string): string {
+  const problem = globSyntaxProblem(glob);
+  if (problem !== undefined) throw new InvalidArgumentError(`Expected a glob, but ${problem}.`);
+  return glob;
 }
 
 /** Parses NAME=VALUE, and rejects a second value for the same name. */

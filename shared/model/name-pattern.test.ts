@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { matchesNamePattern, namePatternProblem } from './name-pattern.ts';
+import { matchesGlob, matchesNamePattern, namePatternProblem } from './name-pattern.ts';
 
 it.each([
   ['n1.example.net', 'N1.Example.net', true],
@@ -25,3 +25,8 @@ it.each(['', '.*', 'a,b', 'a b', 'n[', 'n[]', 'n[9-0]', 'n[!1]', '^n1$', 'n1.', 
   'rejects the pattern "%s"',
   (pattern) => expect(namePatternProblem(pattern)).toBeDefined(),
 );
+
+it('distinguishes case in a glob for a file name', () => {
+  expect(matchesGlob('*.key', 'site.key')).toBe(true);
+  expect(matchesGlob('*.key', 'SITE.KEY')).toBe(false);
+});

@@ -1,5 +1,5 @@
 // Globs for node identities and DNS names: `*` matches any text, including dots, `?` one character, and `[0-9a]`
-// one of a set. Case is ignored.
+// one of a set.
 
 /** The characters of one name pattern in a token, a join rule or a profile. @limit all The pattern is rejected. */
 const maxLength = 253;
@@ -13,7 +13,12 @@ export function namePatternProblem(pattern: string): string | undefined {
   if (pattern.length > maxLength) return `it has ${pattern.length} characters; the limit is ${maxLength}`;
   if (pattern.startsWith('.')) return 'no name starts with a dot; write * for any text';
   if (pattern.endsWith('.')) return 'it must not end with a dot';
-  const invalid = elementsOf(pattern).find(
+  return globSyntaxProblem(pattern);
+}
+
+/** Returns why a character or a set of the glob is not allowed, or undefined if all are. */
+export function globSyntaxProblem(glob: string): string | undefined {
+  const invalid = elementsOf(glob).find(
     (element) =>
       !validElement.test(element) || rangesOf(element.toLowerCase()).some(([from, to]) => from > to),
   );
@@ -21,14 +26,19 @@ export function namePatternProblem(pattern: string): string | undefined {
   return `${JSON.stringify(invalid)} is not allowed; a pattern has letters, digits, ".", "-", "_", *, ? and sets such as [0-9]`;
 }
 
-/** Matches the whole name. Takes at most pattern length × name length steps, unlike a regular expression. */
+/** Matches the whole text. Takes at most glob length × text length steps, unlike a regular expression. */
+export function matchesGlob(glob: string, text: string): boolean {
+  return matchesElements(glob, text, matchesCharacter);
+}
+
+/** Like {@link matchesGlob}, but ignores case. */
 export function matchesNamePattern(pattern: string, name: string): boolean {
-  return matchesElements(pattern, name.toLowerCase(), matchesCharacter);
+  return matchesGlob(pattern.toLowerCase(), name.toLowerCase());
 }
 
 /** Returns true only if the pattern matches every name that `inner` does. It misses some unusual such pairs. */
 export function coversNamePattern(pattern: string, inner: string): boolean {
-  return matchesElements(pattern, elementsOf(inner.toLowerCase()), (element, item) => {
+  return matchesElements(pattern.toLowerCase(), elementsOf(inner.toLowerCase()), (element, item) => {
     if (item === '*' || item === '?') return element === item;
     if (item.length === 1 || element === '?') return matchesCharacter(element, item);
     return rangesOf(item).every(([low, high]) =>
@@ -42,15 +52,14 @@ function matchesElements(
   text: ArrayLike<string>,
   matches: (element: string, item: string) => boolean,
 ): boolean {
-  const elements = elementsOf(pattern.toLowerCase());
   let next = 0;
   let star: { readonly next: number; at: number } | undefined;
   for (let at = 0; at < text.length;) {
-    const element = elements[next];
+    const element = elementAt(pattern, next);
     if (element === '*') {
       star = { next: ++next, at };
     } else if (element !== undefined && matches(element, text[at] ?? '')) {
-      next++;
+      next += element.length;
       at++;
     } else if (star !== undefined) {
       // Let the last star take one more character.
@@ -60,7 +69,14 @@ function matchesElements(
       return false;
     }
   }
-  return elements.slice(next).every((element) => element === '*');
+  while (pattern[next] === '*') next++;
+  return next === pattern.length;
+}
+
+/** Returns the set or the character at an offset. Splitting the pattern for each name would slow down filters. */
+function elementAt(pattern: string, offset: number): string | undefined {
+  const setEnd = pattern[offset] === '[' ? pattern.indexOf(']', offset) : -1;
+  return setEnd === -1 ? pattern[offset] : pattern.slice(offset, setEnd + 1);
 }
 
 function elementsOf(pattern: string): string[] {
@@ -75,32 +91,4 @@ function matchesCharacter(element: string, character: string): boolean {
 /** Returns the ranges of a set. A single character is a range of one. */
 function rangesOf(set: string): [from: string, to: string][] {
   return (set.slice(1, -1).match(/.-.|./g) ?? []).map((range) => [range.charAt(0), range.slice(-1)]);
-}
-
-/**
- * Matches a filter's glob, in which `*` is any text and `?` one character. Backtracks only to the last `*`, because a
- * regular expression would take exponential time on a pattern with many.
- */
-export function matchesGlob(glob: string, text: string): boolean {
-  let position = 0;
-  let afterStar = -1;
-  let starEnd = 0;
-  for (let index = 0; index < text.length;) {
-    if (glob[position] === '*') {
-      position += 1;
-      afterStar = position;
-      starEnd = index;
-    } else if (glob[position] === '?' || glob[position] === text[index]) {
-      position += 1;
-      index += 1;
-    } else if (afterStar >= 0) {
-      position = afterStar;
-      starEnd += 1;
-      index = starEnd;
-    } else {
-      return false;
-    }
-  }
-  while (glob[position] === '*') position += 1;
-  return position === glob.length;
 }

@@ -184,7 +184,9 @@ it('prints the totals when they change under --watch', async () => {
 });
 
 it.each([
-  [['fleet', '--match', 'web[12]'], '--match: is not a valid pattern'],
+  [['fleet', '--match', 'web[!1]'], 'Expected a glob, but "[!1]" is not allowed'],
+  [['identity', 'approve', '--match', 'web[!1]'], 'Expected a glob, but "[!1]" is not allowed'],
+  [['fleet', '--exclude', 'web[12]'], 'cannot have a set'],
   [
     ['fleet', '--finding', 'outdatd'],
     '--finding: "OUTDATD" is not the code of a finding; did you mean OUTDATED?',
@@ -199,6 +201,13 @@ it.each([
 ])('rejects %j', async (argv, message) => {
   const { app } = await setUp();
   expect(await run(app, argv)).toMatchObject({ code: 2, err: expect.stringContaining(message) });
+});
+
+it('filters by a glob with a set', async () => {
+  const { app, runOnce } = await setUp();
+  await runOnce();
+  expect((await json(app, 'fleet', '--match', 'N[12].*')).records).toHaveLength(1);
+  expect((await json(app, 'fleet', '--match', 'n[2-9].*')).records).toEqual([]);
 });
 
 /** The data_dir of release 0.1.0, after it confirmed three nodes and could not reach a fourth. */

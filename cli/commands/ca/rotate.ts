@@ -16,7 +16,7 @@ import { addConnectionOptions, type ConnectionOptions } from '../../connection/o
 import { allRecords } from '../../connection/records.ts';
 import { fetchSiteLabel } from '../../connection/site-label.ts';
 import { writeAtomically } from '../../files/write.ts';
-import { filterOf } from '../../options/node-filter.ts';
+import { filterOf, validateGlob } from '../../options/node-filter.ts';
 import { viewOf } from '../../presentation/text/view.ts';
 import { approvedCas, saveApproval } from '../../site/ca/approvals.ts';
 import { nameCas, type Rotation, readRotations, type Step, saveRotation } from '../../site/ca/rotation.ts';
@@ -84,7 +84,13 @@ export function defineRotate(ca: Command, terminal: Terminal): void {
     .option(
       '--skip <NAMES>',
       'do not wait for these absent or failing nodes: names or globs, separated by commas (repeatable)',
-      (text, earlier: string[] = []) => [...earlier, ...text.toLowerCase().split(/[\s,]+/)],
+      (text, earlier: string[] = []) => [
+        ...earlier,
+        ...text
+          .toLowerCase()
+          .split(/[\s,]+/)
+          .map(validateGlob),
+      ],
     )
     .option('--skip-unreachable', 'do not wait for discovery instances that cannot be reached')
     .option('-y, --yes', 'confirm that outside clients, images and operators are ready')

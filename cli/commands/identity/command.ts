@@ -2,6 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import { addConnectionOptions } from '../../connection/options.ts';
+import { validateGlob } from '../../options/node-filter.ts';
 import { parseTimeout } from '../../options/parsers.ts';
 import type { Terminal } from '../../terminal.ts';
 import { approve } from './approve.ts';
@@ -31,7 +32,10 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
       'Options:',
     );
   };
-  const match = () => new Option('--match <GLOB>', 'select the names that match, such as "web*.example.net"');
+  const match = () =>
+    new Option('--match <GLOB>', 'select the names that match, such as "web*.example.net"').argParser(
+      validateGlob,
+    );
   const token = () =>
     new Option('--token <TOKEN>', 'select the nodes that a token enrolled: its file or its fingerprint');
   const yes = () => new Option('-y, --yes', 'do not ask for confirmation');

@@ -7,6 +7,7 @@ import { messageOf } from '../../../shared/errors.ts';
 import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import { NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { RpcError } from '../../../shared/grpc/errors.ts';
+import { globSyntaxProblem } from '../../../shared/model/name-pattern.ts';
 import { quote } from '../../../shared/text.ts';
 import { healths } from '../model/finding.ts';
 import { nodeStates } from '../model/node-record.ts';
@@ -62,10 +63,15 @@ const reason = z
   )
   .transform((text) => text.toUpperCase());
 
-const glob = identityPrefixArgument.refine(
-  (text) => /^[a-z0-9._*?-]*$/.test(text),
-  'is not a valid pattern: expected a-z, 0-9, dot, hyphen and underscore, with * for any text and ? for one character',
-);
+const glob = identityPrefixArgument.superRefine((text, context) => {
+  const problem = globSyntaxProblem(text);
+  if (problem !== undefined) context.addIssue(`is not a valid pattern: ${problem}`);
+});
+
+// A change stores its exclusions. If a member that cannot match sets took it over, it would update the excluded nodes.
+const exclusion = glob
+  .refine((text) => text !== '', 'is empty')
+  .refine((text) => !text.includes('['), 'cannot have a set; write a pattern for each alternative');
 
 const labels = z
   .custom<Readonly<Record<string, string>>>((map) => Object.keys(map as object).length <= maxLabels, {
@@ -90,7 +96,7 @@ export const nodeFilterArgument = z
     findings: choices(findingCode),
     health: choices(health),
     data: choices(dataFilter, maxDataFilters),
-    exclude: choices(glob.refine((text) => text !== '', 'is empty')),
+    exclude: choices(exclusion),
   })
   .optional()
   .transform(

@@ -37,6 +37,8 @@ const querySchema = z.strictObject({
   } satisfies Record<keyof NodeSelection, unknown>),
   page: z.looseObject({ order: z.looseObject({ key: z.enum(Object.keys(sortKeys)) }) }).optional(),
   flush: z.literal(true).optional(),
+  /** Makes a member that cannot match the sets of a glob reject the query, instead of omitting its nodes. */
+  hasSets: z.literal(true).optional(),
   conditions: z.array(z.tuple([z.string(), z.string()])).optional(),
 });
 
@@ -58,13 +60,14 @@ export function peerSurveyor(
   return (query, timeoutMs) => {
     // Each page of a list asks about conditions, so a hung member must not delay that query.
     const isPerPage = query.conditions !== undefined;
+    const request = query.selection.match?.includes('[') ? { ...query, hasSets: true } : query;
     return Promise.all(
       livePeers(membership).map(async (member) => {
         const isSlow = isPerPage && slow.has(member.name);
         try {
           const json = await peers.survey(
             member,
-            JSON.stringify(query),
+            JSON.stringify(request),
             isSlow ? slowMemberTimeoutMs : timeoutMs,
           );
           slow.noteAnswer(member.name);

@@ -266,15 +266,11 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
   const values = [...leading];
   if (![match ?? '', ...Object.entries(labels ?? {}).flat()].every(storable))
     return { condition: 'false', values };
-  const pattern = match
-    ?.replace(/[\\%_]/g, '\\$&')
-    .replaceAll('*', '%')
-    .replaceAll('?', '_');
   const terms = [
     ['state = any($)', states],
     ['reason = any($)', reasons?.filter(storable)],
     ['identity = any($)', identities?.filter(storable)],
-    ['identity like $', pattern],
+    ['identity ~ $', match === undefined ? undefined : toRegularExpression(match)],
     ['labels @> $::jsonb', labels && JSON.stringify(labels)],
     [`reason <> 'NODE_RETIRED' and expires_at <= $`, expiresBy],
   ] as const;
@@ -282,6 +278,12 @@ function toSql(filter: NodeFilter, leading: readonly unknown[]): { condition: st
     value === undefined ? [] : term.replace('$', () => `$${values.push(value)}`),
   );
   return { condition: present.join(' and ') || 'true', values };
+}
+
+/** Converts a glob, whose sets have the same syntax in a regular expression. PostgreSQL matches it without backtracking. */
+function toRegularExpression(glob: string): string {
+  const escaped = glob.replaceAll(/[^\w*?[\]-]/g, '\\$&');
+  return `^${escaped.replaceAll('*', '.*').replaceAll('?', '.')}$`;
 }
 
 /** Splits the items into groups of at most `size`. */
