@@ -14,7 +14,7 @@ test.each([
   ['--listen :7450', 'has no host'],
   ['--listen ::1', 'in brackets'],
   ['--listen 127.0.0.1:70000', 'not a valid port'],
-  ['--listen http://127.0.0.1:7450', 'is a URL'],
+  ['--listen http://127.0.0.1:7450', 'write one host:port'],
   ['--listen 127.0.0.1:7450 --port 7451', 'omit --port'],
   ['--allow-actions', '--allow-actions needs --token-file'],
   ['--port 7450 --public-url https://a.example', '--public-url needs --token-file'],

@@ -166,7 +166,7 @@ describe('an error names its flag', () => {
   });
 
   test.each<[string[], string]>([
-    [['--listen', '7430'], '--listen "7430" has no port'],
+    [['--listen', '7430'], '--listen "7430" is not a valid host name or IP address: write one host:port'],
     [['--identity', 'no dots.'], '--identity no dots.: expected 1 to 253 of'],
     [['--nodes', '2', '--identity', 'a b'], '--identity a b: expected 1 to 253 of'],
     [['--start-within', 'soon'], '--start-within '],

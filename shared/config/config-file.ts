@@ -21,7 +21,7 @@ import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.ts
 import { quotingHint, resolveAliases, type YamlFinding } from './aliases.ts';
 import { describeKind } from './describe.ts';
 import { isMap } from './freeze.ts';
-import { whitespaceProblems, whitespaceWarnings } from './whitespace.ts';
+import { whitespaceWarnings } from './whitespace.ts';
 
 export interface ConfigFile {
   /** The file's path for use in messages, with a note if the file does not exist. */
@@ -84,11 +84,10 @@ export function parseConfig(text: string, absolute: string, schema: SchemaOption
   const aliases = problems.length === 0 ? resolveAliases(document, text) : { problems: [], warnings: [] };
   const located = ({ offset, message }: YamlFinding) => `${positionOf(offset)}: ${message}`;
   for (const problem of aliases.problems) problems.push({ path: '', message: located(problem) });
-  const whitespace = whitespaceProblems(text);
-  const whitespaceHints = whitespace.map(({ message }) => message);
+  const whitespaceHints = whitespaceWarnings(text);
   if (problems.length > 0) {
-    const unreported = whitespace.filter(({ message }) => !problems.some((each) => each.message === message));
-    throw new ConfigError(absolute, [...unreported, ...problems]);
+    const hints = whitespaceHints.map((message) => ({ path: '', message }));
+    throw new ConfigError(absolute, [...hints, ...problems]);
   }
   return {
     source: absolute,
@@ -100,7 +99,7 @@ export function parseConfig(text: string, absolute: string, schema: SchemaOption
         (warning) => `${positionOf(warning.pos[0])}: ${describeYamlError(warning, text)}`,
       ),
       ...aliases.warnings.map(located),
-      ...whitespaceWarnings(text),
+      ...whitespaceHints,
     ].map((warning) => `${absolute}, ${warning}`),
     lineOf: (path) => lineOf(document, lines, path),
     keyLineOf: (path) => {

@@ -14,7 +14,7 @@ test.each([
 });
 
 test.each([
-  ['', 'has no port'],
+  ['', 'has no host'],
   ['localhost', 'has no port'],
   ['[::1]', 'has no port'],
   ['::1:7410', 'ambiguous'],
@@ -32,7 +32,8 @@ test.each([
   ['2130706433:80', 'is not a valid host name'],
   ['0x7f000001:80', 'is not a valid host name'],
   ['256.0.0.1:80', 'is not a valid host name'],
-  ['http://localhost:80', 'is a URL'],
+  ['http://localhost:80', 'is not a valid host name'],
+  ['10.0.0.1-20:80', 'is not a valid host name'],
   ['a b:80', 'is not a valid host name'],
   ['-a:80', 'is not a valid host name'],
   [`${'a'.repeat(300)}:80`, 'is not a valid host name'],

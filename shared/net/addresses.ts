@@ -25,46 +25,25 @@ const hostNamePattern =
  * @throws AddressError
  */
 export function parseHostPort(text: string): HostPort {
-  const mistake = findMistake(text);
-  if (mistake !== undefined) throw new AddressError(`${quote(text)} ${mistake}`);
-  const bracketed = /^\[([^\]]*)\]:(.*)$/s.exec(text);
-  const colon = text.lastIndexOf(':');
-  const host = bracketed?.[1] ?? text.slice(0, Math.max(colon, 0));
-  const portText = bracketed?.[2] ?? text.slice(colon + 1);
-  if (colon === -1) throw new AddressError(`${quote(text)} has no port: write host:port`);
-  if (bracketed === null && host.includes(':')) {
+  if (/[^\0-\x7f]/.test(text))
+    throw new AddressError(`${quote(text)} has a non-ASCII character, which may be invisible`);
+  const [, written = '', portText] = /^(.*?)(?::([^:\]]*))?$/s.exec(text) ?? [];
+  if (isIpv6(written) || isIpv6(text)) {
     throw new AddressError(
       `${quote(text)} is ambiguous: write an IPv6 address in brackets, as in [::1]:7410`,
     );
   }
+  const bracketed = /^\[(.*)\]$/s.exec(written)?.[1];
+  const host = bracketed ?? written;
   if (host === '') {
     throw new AddressError(`${quote(text)} has no host: write host:port, as in 0.0.0.0:7410`);
   }
-  if (bracketed === null ? !isHost(host) : !isIpv6(host)) {
-    throw new AddressError(
-      `${quote(text)}: ${quote(host)} is not a valid ${bracketed ? 'IPv6 address' : 'host name or IP address'}`,
-    );
+  if (bracketed === undefined ? !isHost(host) : !isIpv6(host)) {
+    const expected = bracketed === undefined ? 'host name or IP address' : 'IPv6 address without a zone';
+    throw new AddressError(`${quote(text)} is not a valid ${expected}: write one host:port`);
   }
+  if (portText === undefined) throw new AddressError(`${quote(text)} has no port: write host:port`);
   return { host, port: parsePort(portText, text) };
-}
-
-/** Recognises forms whose colons would otherwise be reported as an IPv6 address without brackets. */
-function findMistake(text: string): string | undefined {
-  if (/^[a-z][\w+.-]*:\/\//i.test(text)) return 'is a URL: write host:port, without a scheme or a path';
-  if (/\w[,;] ?[\w[]|:\d+\s+[\w[]/.test(text)) return 'lists several addresses: write one host:port';
-  if (/^\[[^\]]*\]$/.test(text)) return 'has no port: write host:port';
-  if (/^[\da-f.:]+\/\d+$/i.test(text)) return 'is a network: write the address of one host';
-  if (isAddressRange(text)) return 'is a range: write the address of one host';
-  if (/^[\w.-]+@/.test(text)) return 'has a user name: write only host:port';
-  if (/^\[?[\da-f]*:[\da-f:]*%/i.test(text))
-    return 'is not a valid IPv6 address: zones such as %eth0 are not supported';
-  if (/[^\0-\x7f]/.test(text)) return 'has a non-ASCII character, which may be invisible';
-  return /^[\w-]+\.[\w.-]+(?::\d+){2}$/.test(text) ? 'has two ports: write host:port' : undefined;
-}
-
-/** Recognises ranges such as `10.0.0.1-20` and `web[01:20]`. */
-export function isAddressRange(text: string): boolean {
-  return /^\d+(?:\.\d+){3}-[\d.]+$|\w\[\d+[:-]\d+\]/.test(text);
 }
 
 function parsePort(portText: string, text: string): number {
@@ -77,8 +56,12 @@ function parsePort(portText: string, text: string): number {
   return port;
 }
 
-/** Rejects malformed IPv4 addresses such as `127.1` and `010.0.0.1`, which resolvers interpret inconsistently. */
+/**
+ * Rejects malformed IPv4 addresses such as `127.1` and `010.0.0.1`, which resolvers interpret inconsistently, and
+ * ranges such as `10.0.0.1-20`, which have the form of a host name.
+ */
 function isHost(host: string): boolean {
+  if (/^\d+(?:\.\d+){3}-[\d.]+$/.test(host)) return false;
   return isIP(host) === 4 || (hostNamePattern.test(host) && !/(?:^|\.)(?:\d+|0x[0-9a-f]*)\.?$/i.test(host));
 }
 

@@ -14,12 +14,12 @@ test.each([
 });
 
 test.each([
-  ['https://host:1/path', 'is a URL'],
-  ['a:1,b:2', 'lists several addresses'],
-  ['a:1 b:2', 'lists several addresses'],
-  ['10.0.0.1:7412:7412', 'has two ports'],
+  ['https://host:1/path', 'is not a valid host name'],
+  ['a:1,b:2', 'is not a valid host name'],
+  ['a:1 b:2', 'is not a valid host name'],
+  ['10.0.0.1:7412:7412', 'is not a valid host name'],
   ['::1:7412', 'in brackets'],
-  ['7412', 'has no port'],
+  ['7412', 'write one host:port'],
   ['host:0', 'port 0'],
 ])('%j is rejected: %s', (text, cause) => {
   expect(() => normaliseAddress(text, 7412)).toThrow(cause);

@@ -1,6 +1,6 @@
 // Normalises the address of a peer as people type it: without a port, or as a URL.
 
-import { AddressError, formatHostPort, isAddressRange, isIpv6, parseHostPort, parseIp } from './addresses.ts';
+import { AddressError, formatHostPort, isIpv6, parseHostPort, parseIp } from './addresses.ts';
 
 export const defaultPorts = { reports: 7410, discovery: 7412, provisioner: 7420, agent: 7430 } as const;
 
@@ -51,7 +51,7 @@ export function withoutPrefixLength(text: string): string {
 }
 
 function hostWithoutPort(text: string): string | undefined {
-  if (/^[\w.-]+$/.test(text)) return /^\d+$/.test(text) || isAddressRange(text) ? undefined : text;
+  if (/^[\w.-]+$/.test(text)) return /^\d+$/.test(text) ? undefined : text;
   const bracketed = /^\[(.*)\]$/.exec(text)?.[1];
   if (bracketed !== undefined) return isIpv6(bracketed) ? bracketed : undefined;
   // In ::1:7410, the last group could be a port.

@@ -102,9 +102,12 @@ describe('settings', () => {
     ['tls:\n  mode: insecure\n\tca: x\n', 'line 3, column 1: tabs cannot indent'],
     ['targets:\n\t- a:1\n\t- b:1\n', 'line 2, column 1: tabs cannot indent'],
     ['tls:\n  mode: insecure\n  \tca: x\n', 'line 3, column 3: tabs cannot indent'],
-    ['site\tlab\n', 'line 1, column 5: a tab cannot separate'],
+    ['site\tlab\n', 'expected a map of settings (name: value)'],
     ['tls:\n', 'tls: is empty'],
-    ['```yaml\nsite: lab\n```\n', 'line 1, column 1: remove the Markdown'],
+    [
+      '```yaml\nsite: lab\n```\n',
+      'line 1, column 1: invalid YAML: Plain value cannot start with reserved character `',
+    ],
   ])('the error for %j names the cause', (yaml, cause) => {
     const { source } = site('discovery', {}, { 'slipway.yaml': yaml });
     expect(() => loadDiscoveryConfig(source)).toThrow(cause);
@@ -131,7 +134,7 @@ describe('slipway config check', () => {
     ['discovery', { listen_nodes: '127.0.0.1:7412' }, 'listen_nodes: port 7412'],
     ['discovery', { targets: '[file]' }, 'no line is a usable target'],
     ['discovery', { targets: '[inventory]' }, 'Ansible inventory'],
-    ['discovery', { targets: '["a:1,b:2"]' }, 'lists several addresses'],
+    ['discovery', { targets: '["a:1,b:2"]' }, 'write one host:port'],
   ] as const)('rejects a %s with %j', async (service, settings, problem) => {
     const { check } = site(service, settings, { file: 'not a target\n', inventory: '[web]\nweb1:2222\n' });
     expect(await check()).toMatchObject({ code: 2, err: expect.stringContaining(problem) });

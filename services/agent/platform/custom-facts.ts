@@ -3,7 +3,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
-import { whitespaceProblems } from '../../../shared/config/whitespace.ts';
+import { whitespaceWarnings } from '../../../shared/config/whitespace.ts';
 import { messageOf } from '../../../shared/errors.ts';
 import { readTextFile } from '../../../shared/files/text-file.ts';
 
@@ -66,8 +66,7 @@ export function parseFacts(text: string): FactMap {
   const source = text.trimStart().startsWith('{') ? text.replaceAll(/^[ \t]+/gm, ' ') : text;
   const document = parseDocument(source, options);
   const [error] = document.errors;
-  const invalid = (why: string) =>
-    new Error([why, ...whitespaceProblems(source).map(({ message }) => message)].join('; '));
+  const invalid = (why: string) => new Error([why, ...whitespaceWarnings(source)].join('; '));
   if (error !== undefined) throw invalid(`line ${lineCounter.linePos(error.pos[0]).line}: ${error.message}`);
   const facts: unknown = document.toJS({ mapAsMap: true }) ?? new Map();
   if (!(facts instanceof Map)) throw invalid('expected a map of facts at the top level');

@@ -50,14 +50,14 @@ test("keeps a list with section headings if every line has the agent's port", ()
 });
 
 test.each([
-  ['10.0.0.0/24', 'is a network'],
-  ['fd00::/64', 'is a network'],
-  ['10.0.0.1/33', 'is a network'],
+  ['10.0.0.0/24', 'is not a valid host name or IP address'],
+  ['fd00::/64', 'is not a valid host name or IP address'],
+  ['10.0.0.1/33', 'is not a valid host name or IP address'],
   ['10.0.0.1 node1', 'has several values'],
-  ['10.0.0.1-20', 'is a range'],
-  ['web[01:20].example.net', 'is a range'],
-  ['root@n1.example.net', 'has a user name'],
-  ['fe80::1%eth0', 'zones such as'],
+  ['10.0.0.1-20', 'is not a valid host name or IP address'],
+  ['web[01:20].example.net', 'is not a valid host name or IP address'],
+  ['root@n1.example.net', 'is not a valid host name or IP address'],
+  ['fe80::1%eth0', 'is not a valid host name or IP address'],
   ['\u200bn1.example.net', 'non-ASCII'],
   ['n1:0', 'port 0'],
   ['n1:22', 'port 22 is SSH'],
