@@ -5,13 +5,14 @@ import { expandHome } from '../../shared/files/home.ts';
 import {
   maxFileBytes,
   readTextFileAsync,
+  TextEncodingError,
   TextFileError,
   type TextOptions,
 } from '../../shared/files/text-file.ts';
 import { UsageError } from '../command-error.ts';
 import type { Terminal } from '../terminal.ts';
 
-export interface InputOptions extends Pick<TextOptions, 'secret'> {
+export interface InputOptions extends Pick<TextOptions, 'secret' | 'strictEncoding'> {
   /** In characters. The default is far more than any key, token or certificate needs. */
   readonly maxLength?: number;
 }
@@ -39,6 +40,7 @@ export async function readText(
       ? terminal.readInput(maxBytes, options)
       : readTextFileAsync(expandHome(path, terminal.env), maxBytes, options);
   const text = await reading.catch((cause: unknown) => {
+    if (cause instanceof TextEncodingError) throw new UsageError(`${source} ${cause.message}`, { cause });
     const message =
       cause instanceof TextFileError ? tooLarge : `cannot read ${description}: ${messageOf(cause)}`;
     throw new UsageError(message, { cause });

@@ -88,7 +88,7 @@ async function readObject(
   if (given === undefined) return {};
   const text = given.startsWith('{')
     ? given
-    : await readText(given, description, terminal, { maxLength: maxJsonLength });
+    : await readText(given, description, terminal, { maxLength: maxJsonLength, strictEncoding: true });
   try {
     const value = readJson(text, description);
     if (isMap(value)) return value;

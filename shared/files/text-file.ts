@@ -42,6 +42,9 @@ export class TextFileError extends Error {
   readonly reason = 'TEXT_FILE_INVALID';
 }
 
+/** The bytes are invalid, and `strictEncoding` is set. */
+export class TextEncodingError extends TextFileError {}
+
 const chunkBytes = 16 * 1024;
 
 /**
@@ -137,8 +140,9 @@ const unprintable = /[^\P{Cc}\t\r\n]|[\p{Co}\p{Cn}\ufffd]/u;
 /**
  * Decodes UTF-8 or UTF-16. UTF-16 is recognised by its byte order mark, or by an ASCII first character.
  * In a file without LF, CR is the line ending and becomes LF, because the YAML parser does not recognise it.
+ * Stored revisions and keys are decoded each time that they are read, so the result for any bytes must not change.
  *
- * @throws TextFileError if `options.strictEncoding` is set and the bytes are invalid
+ * @throws TextEncodingError
  */
 export function decodeText(bytes: Uint8Array, options: TextOptions = {}): string {
   const [first, second] = bytes;
@@ -153,7 +157,7 @@ export function decodeText(bytes: Uint8Array, options: TextOptions = {}): string
     if (isGuess || unprintable.test(decoded)) return Buffer.from(bytes).toString('utf8');
   }
   if (options.strictEncoding && decoded.includes('\ufffd'))
-    throw new TextFileError('is not valid UTF-8 or UTF-16; save it as UTF-8');
+    throw new TextEncodingError('is not valid UTF-8 or UTF-16; save it as UTF-8');
   // Concatenating files, as for a CA bundle, leaves their byte order marks at the start of lines.
   const text = decoded.replaceAll(/^\ufeff+/gm, '');
   if (text.includes('\n') || !text.includes('\r')) return text;

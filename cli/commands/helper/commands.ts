@@ -60,6 +60,9 @@ async function requestOf(
     throw new UsageError('pass either a host ID or --input FILE');
   }
   if (input === undefined) return { input: { $case: 'identity', value: identity ?? '' } };
-  const value = await readText(input, 'the helper input', terminal, { maxLength: maxInputLength });
+  const value = await readText(input, 'the helper input', terminal, {
+    maxLength: maxInputLength,
+    strictEncoding: true,
+  });
   return { input: { $case: 'inputJson', value } };
 }
