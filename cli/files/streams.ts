@@ -1,4 +1,4 @@
-// Inspects, converts and decompresses streams of bytes.
+// Inspects, batches and decompresses streams of bytes.
 
 import { pipeline } from 'node:stream';
 import { createGunzip, type Gunzip } from 'node:zlib';
@@ -33,21 +33,6 @@ export function isTar(start: Buffer): boolean {
 /** The reader of the result also receives the source's errors. */
 export function gunzip(source: Chunks): Gunzip {
   return pipeline(source, createGunzip({ chunkSize: 1 << 20 }), () => {});
-}
-
-/** Returns a web stream that reads from the source only on demand. */
-export function toWebStream(source: Chunks): ReadableStream<Uint8Array> {
-  const iterator = source[Symbol.asyncIterator]();
-  return new ReadableStream({
-    async pull(controller): Promise<void> {
-      const next = await iterator.next();
-      if (next.done) controller.close();
-      else controller.enqueue(next.value);
-    },
-    async cancel(): Promise<void> {
-      await iterator.return?.();
-    },
-  });
 }
 
 /** Joins small chunks until they have `minBytes`, for a reader with a high cost for each chunk. */

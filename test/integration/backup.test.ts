@@ -168,7 +168,7 @@ test('refuses a damaged archive, and changes nothing', async () => {
   const cases: [Buffer, string][] = [
     [Buffer.alloc(0), 'truncated'],
     [good.subarray(0, -1), 'truncated'],
-    [Buffer.concat([good, Buffer.alloc(9)]), 'after its end'],
+    [Buffer.concat([good, Buffer.from('appended')]), 'altered'],
     [gzipSync(tar.subarray(0, tar.length >> 1)), 'lacks'],
     [gzipSync(Buffer.concat([tar, Buffer.alloc(4 << 20)])), 'outside its entries'],
     [gzipSync(Buffer.from(tar.toString('latin1').replace('set -eu', 'set -ex'), 'latin1')), 'altered'],

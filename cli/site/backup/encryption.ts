@@ -2,7 +2,7 @@
 
 import type { Identity, Recipient, Stanza } from 'age-encryption';
 import { isArmored, removeArmor } from '../../files/age-armor.ts';
-import { type Chunks, peek, toWebStream } from '../../files/streams.ts';
+import { type Chunks, peek } from '../../files/streams.ts';
 
 const versionLine = 'age-encryption.org/v1\n';
 /**
@@ -53,7 +53,7 @@ export async function* encrypt(source: Chunks, recipients: readonly string[]): C
       return [new age.Stanza([markerType], new Uint8Array()), ...stanzas.flat()];
     },
   });
-  for await (const chunk of await encrypter.encrypt(toWebStream(source))) yield asBuffer(chunk);
+  for await (const chunk of await encrypter.encrypt(ReadableStream.from(source))) yield asBuffer(chunk);
 }
 
 /**
@@ -70,7 +70,7 @@ export async function* decrypt(source: Chunks, identities: readonly string[]): C
   decrypter.addIdentity(last);
   try {
     const binary = await toBinary(source);
-    for await (const chunk of await decrypter.decrypt(toWebStream(binary))) yield asBuffer(chunk);
+    for await (const chunk of await decrypter.decrypt(ReadableStream.from(binary))) yield asBuffer(chunk);
   } catch (cause) {
     if (cause instanceof DecryptionError) throw cause;
     if (cause instanceof Error && 'syscall' in cause) throw cause;

@@ -69,9 +69,10 @@ test.each([
 });
 
 test.each([
-  ['a zip archive', "printf 'PK\\003\\004'"],
-  ['compressed with xz', "printf '\\3757zXZ' | gzip"],
-  ['compressed with zstd', "printf '\\050\\265\\057\\375'"],
+  ['extract that first', "printf 'PK\\003\\004'"],
+  ['extract that first', "printf 'PK\\003\\004'; cat backup"],
+  ['extract that first', "(printf '\\3757zXZ'; cat backup) | gzip"],
+  ['extract that first', "printf '\\050\\265\\057\\375'; cat backup"],
   ['gzipped more than 3 times', 'gzip <backup | gzip | gzip'],
   ['extract that first', 'tar -c backup'],
   ['not a backup', 'cat x/store.jsonl'],

@@ -27,10 +27,13 @@ interface FoundManifest {
   readonly text: string;
 }
 
-/** The keys that decrypt an archive, and its decrypted size. */
+interface StoredFile extends TarSource {
+  readonly size: number;
+}
+
+/** The keys that decrypt an archive. */
 export interface Decryption {
   readonly identities: readonly string[];
-  readonly plaintextBytes: number;
 }
 
 interface VerifyOptions {
@@ -48,6 +51,7 @@ const tarLimits: TarLimits = { entries: maxEntries, bytes: maxContentBytes };
 /** A backup's manifest. @limit commands `backup` and `restore` fail and change nothing. */
 const maxManifestBytes = 256 << 20;
 const tarHeaderBytes = 512;
+const otherFormatAdvice = 'if it contains a backup, as a zip or xz file might, extract that first';
 const regularTypes: readonly string[] = ['File', 'OldFile', 'ContiguousFile'];
 /** The files that macOS and Windows add to folders and archives. */
 const desktopMetadata = /^(?:\._.*|\.DS_Store|Thumbs\.db|desktop\.ini)$/s;
@@ -78,13 +82,12 @@ export function checkDecryption(
   return withFile(file, async ({ size, read }) => {
     if (!(await isEncrypted(read()))) return undefined;
     const ciphertext = metered(read(), (bytes) => report(bytes, size));
-    let plaintextBytes = 0;
     try {
-      for await (const chunk of decrypt(ciphertext, identities)) plaintextBytes += chunk.length;
+      await ReadableStream.from(decrypt(ciphertext, identities)).pipeTo(new WritableStream());
     } catch (cause) {
       throw cause instanceof DecryptionError ? unusable(file, cause.message, cause) : cause;
     }
-    return { identities, plaintextBytes };
+    return { identities };
   });
 }
 
@@ -123,7 +126,7 @@ export async function verifyArchive(
   } catch (cause) {
     if (cause instanceof Error && 'syscall' in cause) throw cause;
     const why = /^(Z|TAR)_/.test(errorCode(cause) ?? '')
-      ? `it is truncated, altered or not a backup (${messageOf(cause)})`
+      ? `it is truncated, altered or not a backup (${messageOf(cause)}); ${otherFormatAdvice}`
       : messageOf(cause);
     throw unusable(file, why, cause);
   }
@@ -133,8 +136,8 @@ function unusable(file: string, why: string, cause: unknown): CommandError {
   return new CommandError(printable(`cannot use ${file}: ${why}. Nothing was changed.`), { cause });
 }
 
-function decrypted(source: TarSource, { identities, plaintextBytes }: Decryption): TarSource {
-  return { size: plaintextBytes, read: (): Chunks => decrypt(source.read(), identities) };
+function decrypted(source: TarSource, { identities }: Decryption): TarSource {
+  return { read: (): Chunks => decrypt(source.read(), identities) };
 }
 
 function readStart(path: string): Buffer {
@@ -147,7 +150,7 @@ function readStart(path: string): Buffer {
   }
 }
 
-async function withFile<T>(path: string, use: (source: TarSource) => Promise<T>): Promise<T> {
+async function withFile<T>(path: string, use: (source: StoredFile) => Promise<T>): Promise<T> {
   await using file = await open(path);
   const { size } = await file.stat();
   return await use({ size, read: () => readRange(file, 0, size) });
@@ -158,7 +161,7 @@ async function findManifest(source: TarSource): Promise<FoundManifest> {
   await readTar(source, tarLimits, finder);
   if (finder.found !== undefined) return finder.found;
   throw new Error(
-    `it lacks ${archivePaths.manifest}, so it is truncated or not a backup; if it contains a backup, extract that first`,
+    `it lacks ${archivePaths.manifest}, so it is truncated or not a backup; ${otherFormatAdvice}`,
   );
 }
 
