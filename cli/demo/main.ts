@@ -5,5 +5,15 @@ import { exitOnOldNode } from '../../shared/process/node-version.ts';
 
 disableDebuggerSignal(process);
 exitOnOldNode('demo', process);
+const { Command } = await import('commander');
+const { exitCodes } = await import('../command-error.ts');
+const { addDemoOptions, readDemoOptions } = await import('./options.ts');
 const { runDemo } = await import('./run.ts');
-process.exitCode = await runDemo(process.argv.slice(2), 'npm run demo --');
+
+const name = 'npm run demo --';
+const demo = new Command(name)
+  .helpOption('-h, --help', 'show this help')
+  .showHelpAfterError('(use --help for usage)')
+  .exitOverride(({ exitCode }) => process.exit(exitCode === 0 ? exitCodes.done : exitCodes.usage));
+addDemoOptions(demo).parse();
+process.exitCode = await runDemo(readDemoOptions(demo), name);

@@ -10,7 +10,7 @@ import { projectRoot } from '../files/project-root.ts';
 import { followDemo, prepareDemo } from './demo.ts';
 import type { Stack } from './launch/stack.ts';
 import { type DemoCommand, nextStepLines } from './next-steps.ts';
-import { type DemoOptions, parseDemoOptions, UsageError, usage } from './options.ts';
+import type { DemoOptions } from './options.ts';
 import type { RehearsalOptions } from './rehearsal/inputs.ts';
 import { summaryLines } from './summary.ts';
 
@@ -29,9 +29,7 @@ interface Scenario {
  * @param command how the user started it, for the suggestions at the end
  * @returns the exit code: 0 if every node was confirmed or the standard demo's dashboard was stopped, 1 if not, 2 for invalid arguments
  */
-export async function runDemo(args: readonly string[], command: DemoCommand): Promise<0 | 1 | 2> {
-  const options = readOptions(args);
-  if (typeof options === 'number') return options;
+export async function runDemo(options: DemoOptions, command: DemoCommand): Promise<0 | 1 | 2> {
   if (!canOpenEventLog()) return 1;
   const scenario = options.rehearsal
     ? await rehearsalOf(options, options.rehearsal)
@@ -119,20 +117,6 @@ async function rehearsalOf({ ui }: DemoOptions, options: RehearsalOptions): Prom
     prepare: (directory) => prepareSite(rehearsal, directory),
     run: (stack, stop) => rehearse(stack, rehearsal, ui, stop),
   };
-}
-
-/** @returns the options, or the exit code after printing help or a usage error */
-function readOptions(args: readonly string[]): DemoOptions | 0 | 2 {
-  try {
-    const options = parseDemoOptions(args);
-    if (options !== undefined) return options;
-    process.stdout.write(usage);
-    return 0;
-  } catch (error) {
-    if (!(error instanceof UsageError)) throw error;
-    process.stderr.write(`${error.message}\n\n${usage}`);
-    return 2;
-  }
 }
 
 /** The first signal stops the services gracefully; the second kills them. */

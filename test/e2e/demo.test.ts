@@ -119,10 +119,10 @@ test('with --ui, leaves machines to approve and part of a change to roll out', a
   expect(processesWith(directory)).toEqual([]);
 });
 
-test('exits with 2 and prints the usage for an invalid flag', async () => {
+test('exits with 2 and points to the help for an invalid flag', async () => {
   const demo = startDemo('--nodes', 'many');
   expect(await demo.exited).toBe(2);
-  expect(demo.output()).toMatch(/--nodes many.*usage:/s);
+  expect(demo.output()).toMatch(/--nodes.*'many'.*--help/s);
 });
 
 describe('no process is left behind', () => {

@@ -2,7 +2,6 @@
 
 import type { Command, Option } from 'commander';
 import { Contexts, type Environment } from '../../../client/contexts.ts';
-import { usage as demoUsage } from '../../demo/options.ts';
 import { helpTopics } from '../../help/request.ts';
 import type { ServiceName } from '../../terminal.ts';
 
@@ -10,12 +9,11 @@ type Candidate = readonly [word: string, description?: string];
 
 /** The arguments of the commands that parse their own command line. */
 const ownArguments: Readonly<Record<string, readonly string[]>> = {
-  demo: [...new Set(demoUsage.match(/--[a-z][a-z-]*/g))],
   discovery: ['--config', '--version', '--help'],
   provisioner: ['--config', '--version', '--help'],
   agent: ['status', 'reset', 'check', '--forget', '--json', '--config', '--version', '--help'],
   'mock-node': ['--help'],
-} satisfies Record<'demo' | ServiceName, string[]>;
+} satisfies Record<ServiceName, string[]>;
 
 /**
  * Returns one line per candidate: the word, and optionally a tab and a description. If there are none, the

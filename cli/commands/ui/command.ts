@@ -1,9 +1,9 @@
 // The `slipway ui` command.
 
-import { type Command, InvalidArgumentError } from 'commander';
+import type { Command } from 'commander';
 import { addConnectionOptions } from '../../connection/options.ts';
+import { wholeNumberParser } from '../../options/parsers.ts';
 import type { Terminal } from '../../terminal.ts';
-import { parsePort } from '../../ui/port.ts';
 import { type ServeOptions, serveDashboard } from '../../ui/serve.ts';
 
 const help = `
@@ -16,7 +16,7 @@ A service refuses an admin's certificate.`;
 
 export function defineUi(command: Command, terminal: Terminal): void {
   command
-    .option('--port <N>', 'port to listen on (default: a free one)', portArgument)
+    .option('--port <N>', 'port to listen on (default: a free one)', wholeNumberParser(0, 65_535))
     .option('--no-open', "only print the URL, instead of opening it in BROWSER or the desktop's browser")
     .option('--listen <HOST[:PORT]>', 'address to listen on, with IPv6 in brackets (default: 127.0.0.1)')
     .option('--public-url <URL>', 'URL that browsers open: HTTPS, or HTTP on loopback')
@@ -27,10 +27,4 @@ export function defineUi(command: Command, terminal: Terminal): void {
     const stopped = new Promise<void>((resolve) => terminal.onStop(resolve));
     await serveDashboard(options, terminal, () => stopped);
   });
-}
-
-function portArgument(text: string): number {
-  const port = parsePort(text);
-  if (port === undefined) throw new InvalidArgumentError('Expected a port from 0 to 65535.');
-  return port;
 }
