@@ -53,8 +53,7 @@ export interface Attention {
 /** @param now Unix milliseconds */
 export function findAttention(report: SiteReport, now: number): Attention {
   const { status, health, rollouts, changes, webhooks } = report;
-  // A provisioner before 0.6.0 does not group the findings by cause.
-  const groups = new Set(health?.causes.length ? health.causes : health?.findings);
+  const groups = new Set(health?.causes);
   // The findings and the rollouts are more detailed than these problems, and appear sooner.
   const replaced = [health && 'NODE_CREDENTIALS', rollouts && 'ROLLOUT_UNRESOLVED'];
   const causes: AttentionCause[] = [];

@@ -2,7 +2,7 @@
 
 import type { Change } from '../gen/slipway/provisioner/v1/changes.ts';
 import type { Finding, FindingGroup } from '../gen/slipway/provisioner/v1/findings.ts';
-import { type Rollout, RolloutOperation, RolloutState } from '../gen/slipway/provisioner/v1/rollouts.ts';
+import { type Rollout, RolloutOperation } from '../gen/slipway/provisioner/v1/rollouts.ts';
 import { withoutSecrets } from '../model/profiles-revision.ts';
 import { originOf, take } from './finding-groups.ts';
 
@@ -42,9 +42,9 @@ export function changeCauses(
   return [...failed, ...rolloutCauses(open, changes, groups)];
 }
 
-/** An older provisioner does not decide this, so all of its stopped rollouts count. */
-export function needsOperator({ state, needsFollowUp, servesFailedProfile }: Rollout): boolean {
-  return (needsFollowUp ?? state === RolloutState.STOPPED) || servesFailedProfile === true;
+/** @param rollout an entry of ListRollouts, which alone sets `needsFollowUp` */
+export function needsOperator({ needsFollowUp, servesFailedProfile }: Rollout): boolean {
+  return needsFollowUp === true || servesFailedProfile === true;
 }
 
 /**

@@ -6,7 +6,6 @@ const undoRevision = '0123456789abcdef';
 
 test.each([
   [{ undoRevision, undoChange: 'aaaabbbb-cccc' }, ' To revert it, run "slipway apply --undo aaaabbbb".'],
-  [{ undoRevision }, ' To revert it, run "slipway apply --revision 01234567".'],
   [{}, ''],
 ])('advises the undo that the provisioner offers with %j', (fields, undo) => {
   expect(failedProfileAdvice(Rollout.create(fields))).toBe(failedProfile.text + undo);

@@ -5,8 +5,6 @@ import { examples } from '../../../shared/attention/examples.ts';
 import type { Change, NodeNames } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import type { NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import type { Rollout } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
-import { shortRevision } from '../../../shared/model/profiles-revision.ts';
-import { printable } from '../../../shared/telemetry/printable.ts';
 import { counted, joinSentences } from '../../../shared/text.ts';
 import { changeName, undoCaution, undoChangeCommand } from './changes.ts';
 
@@ -78,8 +76,6 @@ export function changeEffects({ machines, frozen, unfrozen, leftOut }: Change): 
   ].filter(Boolean);
 }
 
-/** An older provisioner names only the revision to go back to. */
-function revertCommand({ undoChange, undoRevision }: Rollout): string | undefined {
-  if (undoChange) return undoChangeCommand(undoChange);
-  return undoRevision && `slipway apply --revision ${printable(shortRevision(undoRevision))}`;
+function revertCommand({ undoChange }: Rollout): string | undefined {
+  return undoChange ? undoChangeCommand(undoChange) : undefined;
 }

@@ -1,5 +1,7 @@
 import { describe, expect, test } from 'vitest';
+import { type ProblemKind, problemKinds } from '../../../shared/attention/kinds.ts';
 import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
 import { GetFleetHealthResponse } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { ListPendingMachinesResponse } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
@@ -9,7 +11,7 @@ import {
   RolloutOperation,
   RolloutState,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
-import { hostileTitle, plainView } from '../../../test/support/views.ts';
+import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
 import { CommandError } from '../../command-error.ts';
 import { attentionOf, gapsOf, type Lists } from './attention.ts';
 
@@ -29,8 +31,9 @@ function entriesOf(causes: ReturnType<typeof group>[], status: Status = {}, list
   ).entries;
 }
 
-function problem(kind: string): Status {
-  return { siteProblems: { problems: [{ kind, severity: 'CRITICAL', message: 'why', advice: 'Fix it.' }] } };
+function problem(kind: string, subject = ''): Status {
+  const problems = [{ kind, subject, severity: 'CRITICAL', message: 'why', advice: 'Fix it.' }];
+  return { siteProblems: { problems } };
 }
 
 const failedUpdate = Rollout.create({
@@ -123,7 +126,11 @@ describe('one cause makes one entry', () => {
   });
 
   test('for a lost discovery, which also makes the provisioner not ready', () => {
-    const status = { ...problem('DISCOVERY_UNREACHABLE'), ready: false, discoveries: [{ connected: false }] };
+    const status = {
+      ...problem('DISCOVERY_UNREACHABLE', 'discovery'),
+      ready: false,
+      discoveries: [{ connected: false }],
+    };
     expect(entriesOf([], status)).toMatchObject([{ code: 'DISCOVERY_UNREACHABLE' }]);
   });
 
@@ -132,6 +139,30 @@ describe('one cause makes one entry', () => {
     expect(entriesOf([], { ...problem('HELPER_FAILING'), cluster })).toMatchObject([
       { code: 'HELPER_FAILING' },
     ]);
+  });
+
+  test.each<[string, Status, string[]]>([
+    [
+      'MEMBER_DOWN',
+      {
+        cluster: {
+          members: [
+            { name: 'a', state: MemberState.DOWN },
+            { name: 'b', error: 'no reply' },
+          ],
+        },
+      },
+      ['a: down.', 'b: left out of the totals: no reply.'],
+    ],
+    [
+      'CREDENTIAL_EXPIRY',
+      { credentials: ['a', 'b'].map((name) => ({ name, usable: true, expiresAt: fromNoon(60) })) },
+      ['why.', `b expires at ${fromNoon(60).toISOString()}.`],
+    ],
+  ])('for a listed %s and the early stage of another', (kind, status, details) => {
+    const { advice } = problemKinds[kind as ProblemKind];
+    const problems = [{ kind, subject: 'a', severity: 'WARNING', message: 'why', advice }];
+    expect(entriesOf([], { ...status, siteProblems: { problems } })).toMatchObject([{ code: kind, details }]);
   });
 
   test('for several missing secrets, which is severe if their nodes are', () => {
@@ -270,26 +301,14 @@ test('hides no node behind a machine that waits, or behind a failure with anothe
   ]);
 });
 
-test('lists the findings of a provisioner that does not group them by cause', () => {
-  const health = GetFleetHealthResponse.fromPartial({ findings: [group('UPDATE_FAILED', 'a')] });
-  expect(entriesOf([], {}, { health })).toMatchObject([
-    { code: 'UPDATE_FAILED', advice: 'Fix UPDATE_FAILED' },
-  ]);
-});
-
-test('lists the rollouts that the provisioner marks, and every stopped one of an older provisioner', () => {
+test('lists the rollouts that the provisioner marks', () => {
   const state = RolloutState.STOPPED;
   const rollouts = [
     { id: 'open', state, needsFollowUp: true },
     { id: 'settled', state, needsFollowUp: false },
-    { id: 'older', state },
     { id: 'failed', state: RolloutState.FINISHED, servesFailedProfile: true },
   ].map((each) => Rollout.create(each));
-  expect(entriesOf([], {}, { rollouts: { rollouts } }).map(({ code }) => code)).toEqual([
-    'open',
-    'older',
-    'failed',
-  ]);
+  expect(entriesOf([], {}, { rollouts: { rollouts } }).map(({ code }) => code)).toEqual(['open', 'failed']);
 });
 
 test.each([
@@ -299,8 +318,4 @@ test.each([
   { health: GetFleetHealthResponse.create({ unavailable: ['no database'] }) },
 ])('reports a check that failed', (lists) => {
   expect(gapsOf(lists)).toEqual(['no database']);
-});
-
-test('reports a provisioner that is too old to check', () => {
-  expect(gapsOf({ health: undefined })).toEqual([expect.stringContaining('too old')]);
 });

@@ -58,13 +58,11 @@ export function attentionOf(status: GetStatusResponse, lists: Lists, view: View)
 }
 
 /** Returns why the entries may be incomplete, so that an empty list is not mistaken for a healthy site. */
-export function gapsOf(lists: Lists): string[] {
-  const { health, pending, rollouts, changes, webhooks } = lists;
+export function gapsOf({ health, pending, rollouts, changes, webhooks }: Lists): string[] {
   const gaps = [health, pending, rollouts, changes, webhooks].flatMap((response) => {
     if (response instanceof CommandError) return [response.message];
     return response !== undefined && 'unavailable' in response ? response.unavailable : [];
   });
-  if ('health' in lists && health === undefined) gaps.push('the provisioner is too old to diagnose nodes');
   return [...new Set(gaps)].map((gap) => printable(gap));
 }
 

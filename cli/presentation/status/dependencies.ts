@@ -1,6 +1,6 @@
 // Formats the lines of `slipway status` for the provisioner's components and dependencies.
 
-import { expiryWarningMs } from '../../../shared/attention/faults.ts';
+import { expiryWarningMs } from '../../../shared/attention/status-problems.ts';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import type {
   BreakerStatus,

@@ -2,7 +2,7 @@
 
 import { CommandError } from '../../command-error.ts';
 
-/** A response, the call's failure, or undefined if the provisioner is too old to have the RPC. */
+/** A response, the call's failure, or undefined if the call was not made. */
 export type Extra<Response> = Response | CommandError | undefined;
 
 /** Returns the response, or undefined if the call failed. */

@@ -52,6 +52,12 @@ function lines(overrides: Parameters<typeof GetStatusResponse.create>[0] = {}, v
   return statusLines(status, plainView, { health: well }, verbose).join('\n');
 }
 
+type Overrides = NonNullable<Parameters<typeof lines>[0]>;
+
+function listing(kind: string): Overrides {
+  return { siteProblems: { problems: [{ kind, severity: 'CRITICAL', message: 'why' }] } };
+}
+
 describe('slipway status for a provisioner', () => {
   test('that is healthy', () => {
     expect(lines()).toMatchInlineSnapshot(`
@@ -91,14 +97,13 @@ describe('slipway status for a provisioner', () => {
     );
   });
 
-  const cases: readonly (readonly [string, NonNullable<Parameters<typeof lines>[0]>, RegExp])[] = [
+  const cases: readonly (readonly [string, Overrides, RegExp])[] = [
     ['is not ready', { ready: false, notReadyBecause: 'no discovery' }, /is not ready\.\n {2}no discovery/],
     [
       'is paused',
       { pause: { paused: true, byOperator: true, since: fromNoon(-90), by: 'eve', message: 'switch' } },
       /is paused\.\n {2}Paused by eve for 1 min 30 s, since 11:58:30: switch/,
     ],
-    ['is not the leader', { pause: { paused: true, notLeader: true } }, /is paused\./],
     [
       'drops sightings',
       { queue: { entries: 5, limit: 5, dropped: 7n } },
@@ -107,6 +112,7 @@ describe('slipway status for a provisioner', () => {
     [
       'has a helper that fails',
       {
+        ...listing('HELPER_FAILING'),
         breaker: {
           open: true,
           failures: 20,
@@ -120,30 +126,49 @@ describe('slipway status for a provisioner', () => {
       /every node\.\n {2}failing: runs suspended for 30 s, since 11:59:30, after 20 failures in a row; next probe in 12 s, at 12:00:12; last error: HELPER_EXIT: exit code 3/,
     ],
     [
-      'is disconnected from discovery',
-      { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5), lastError: 'refused' }] },
-      /is unreachable\.\n {2}d:1: disconnected for 5 s, since 11:59:55: refused/,
+      'has yet to connect to a discovery instance',
+      { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5) }] },
+      /is unreachable\.\n {2}discovery d:1 is not watched/,
     ],
     [
       'cannot write its log',
-      { log: { logId: 'l', failing: true, error: 'ENOSPC', lost: 2n } },
-      /not being stored\.\n {2}cannot be written: ENOSPC\.\n +2 events could not be written and are lost/,
+      { ...listing('STORE_UNWRITABLE'), log: { logId: 'l', failing: true, error: 'ENOSPC', lost: 2n } },
+      /be written\.\n {2}why\.\n {2}cannot be written: ENOSPC\.\n +2 events could not be written and are lost/,
     ],
     [
-      'cannot sign',
-      { credentials: [{ name: 'jwt_signing_key', usable: false, message: 'ENOENT' }] },
-      /is unusable\.\n {2}jwt_signing_key: unusable, so runs are blocked: ENOENT/,
+      'has lost events',
+      { log: { logId: 'l', lost: 2n } },
+      /not being stored\.\n {2}2 events could not be written and are lost/,
     ],
+    ['cannot sign', listing('SIGNER_UNAVAILABLE'), /is unusable\.\n {2}why/],
+    ['has a key that has expired', listing('CREDENTIAL_EXPIRY'), /has expired\.\n {2}why/],
     [
-      'has a key that has expired',
-      { credentials: [{ name: 'tls.cert', usable: true, expiresAt: fromNoon(-60) }] },
-      /\n {2}tls\.cert: expired 1 min ago, at 11:59:00/,
+      'has a short-lived key',
+      { credentials: [{ name: 'tls.cert', usable: true, expiresAt: fromNoon(60) }] },
+      /expires soon\.\n {2}tls\.cert expires at 2030-01-01T/,
     ],
   ];
 
   test.each(cases)('that %s', (_, overrides, expected) => {
     expect(lines(overrides)).toMatch(/^Site lab needs attention\.\n/);
     expect(lines(overrides)).toMatch(expected);
+  });
+
+  test.each<[Overrides, string]>([
+    [
+      { discoveries: [{ address: 'd:1', connected: false, since: fromNoon(-5), lastError: 'refused' }] },
+      'd:1: disconnected for 5 s, since 11:59:55: refused',
+    ],
+    [
+      { credentials: [{ name: 'jwt_signing_key', usable: false, message: 'ENOENT' }] },
+      'jwt_signing_key: unusable, so runs are blocked: ENOENT',
+    ],
+    [
+      { credentials: [{ name: 'tls.cert', usable: true, expiresAt: fromNoon(-60) }] },
+      'tls.cert: expired 1 min ago, at 11:59:00',
+    ],
+  ])('that has a failing component, with --verbose: %#', (overrides, expected) => {
+    expect(lines(overrides, true)).toContain(expected);
   });
 
   test('escapes terminal control sequences', () => {
@@ -155,7 +180,7 @@ test('shows each finding with its cause and advice, a missing member, and a fail
   const first = { cause: 'had an update fail', origin: 'r1', details: 'exit 1\n\u001b[2J' };
   const health = GetFleetHealthResponse.create({
     nodes: { total: 10, failing: 9, inactive: 1 },
-    findings: [
+    causes: [
       {
         code: 'UPDATE_FAILED',
         severity: 'WARNING',
@@ -205,7 +230,13 @@ test('shows each finding with its cause and advice, a missing member, and a fail
 test("shows the provisioner's advice for a stopped rollout, and what a rollout waits for", () => {
   const advice = 'Run "slipway rollout resume r1"';
   const rollouts = [
-    Rollout.create({ id: 'r1', state: RolloutState.STOPPED, stopReason: 'NOT_READY', advice }),
+    Rollout.create({
+      id: 'r1',
+      state: RolloutState.STOPPED,
+      stopReason: 'NOT_READY',
+      needsFollowUp: true,
+      advice,
+    }),
     Rollout.create({ absent: 2, endedAt: new Date(), waitingFor: '2 absent nodes' }),
   ];
   const text = statusLines(GetStatusResponse.create(healthy), plainView, {
@@ -238,13 +269,6 @@ test('names a running change and the change in use by their titles', () => {
   expect(text).toContain(`change c0ffee00 "${hostileTitle.shown}" by ci`);
   expect(text).not.toMatch(/r1|abcdef01/);
   expect(statusLines(status, plainView, extras, true).join('\n')).toContain('revision abcdef01');
-});
-
-test('does not call a site well if the provisioner is too old to diagnose its nodes', () => {
-  const text = statusLines(GetStatusResponse.create(healthy), plainView, { health: undefined }).join('\n');
-  expect(text).toMatch(
-    /^Site lab needs attention.\nnodes +unknown\n +incomplete: the provisioner is too old/,
-  );
 });
 
 test('names the machines that wait for approval, but is well if one only claims a bound name', () => {

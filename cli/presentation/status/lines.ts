@@ -201,12 +201,8 @@ export function pauseLine(pause: PauseStatus | undefined, view: View): StyledTex
   if (pause?.paused !== true) return 'no';
   const by = pause.by === '' ? '' : ` by ${printable(pause.by)}`;
   const detail = pause.message === '' ? '' : `: ${printable(pause.message)}`;
-  const reasons = [
-    ...(pause.byOperator ? [`paused${by}${detail}`] : []),
-    ...(pause.notLeader ? ['another provisioner is the leader'] : []),
-  ];
-  const time = formatSince(pause.since, view);
-  return { text: `yes, ${[time, ...reasons].filter((part) => part !== '').join('; ')}`, style: 'busy' };
+  const parts = [formatSince(pause.since, view), `paused${by}${detail}`];
+  return { text: `yes, ${parts.filter(Boolean).join('; ')}`, style: 'busy' };
 }
 
 function workersLine(workers: WorkerStatus | undefined): StyledText {

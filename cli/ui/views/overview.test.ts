@@ -51,6 +51,10 @@ test('gives no estimate without confirmations or during a pause', () => {
   );
 });
 
+function listing(kind: string): Status {
+  return { siteProblems: { problems: [{ kind, severity: 'CRITICAL' }] } };
+}
+
 test.each<[string, Status, string[]]>([
   [
     'a healthy provisioner',
@@ -58,16 +62,16 @@ test.each<[string, Status, string[]]>([
     [],
   ],
   ['a pause', { pause: { paused: true, byOperator: true } }, ['Provisioning is paused.']],
-  ['an open breaker', { breaker: { open: true } }, ['The helper fails for every node.']],
+  ['an open breaker', listing('HELPER_FAILING'), ['The helper fails for every node.']],
   [
     'an expiring credential',
     { credentials: [{ usable: true, expiresAt: fromNoon(3600) }] },
     ['A credential expires soon.'],
   ],
-  ['a stale file', { credentials: [{ usable: true, message: 'empty' }] }, ['A credential file is invalid.']],
-  ['an unusable credential', { credentials: [{ usable: false }] }, ['A credential is unusable.']],
-  ['a lost discovery', { ready: false, discoveries: [{ connected: false }] }, ['Discovery is unreachable.']],
-  ['a failing event log', { log: { failing: true, lost: 3n } }, ['Events are not being stored.']],
+  ['a stale file', listing('FILE_INVALID'), ['A credential file is invalid.']],
+  ['an unusable credential', listing('SIGNER_UNAVAILABLE'), ['A credential is unusable.']],
+  ['a lost discovery', { ...listing('DISCOVERY_UNREACHABLE'), ready: false }, ['Discovery is unreachable.']],
+  ['lost events', { log: { lost: 3n } }, ['Events are not being stored.']],
   [
     'the listed problems, each only once',
     {
@@ -118,7 +122,7 @@ test('has a banner for each failing webhook, which does not hide that the provis
 test('links each item to its remedy, and says if the list is incomplete', () => {
   const causes = [{ code: 'UPDATE_FAILED', severity: 'WARNING', count: 1 }];
   const snapshot = {
-    status: GetStatusResponse.fromPartial({ ready: true, nodeKeys: { enrolmentClosed: true } }),
+    status: GetStatusResponse.fromPartial({ ready: true, ...listing('ENROLMENT_CLOSED') }),
     totals: GetFleetTotalsResponse.create(),
     health: GetFleetHealthResponse.fromPartial({ causes, unassessed: 3, unavailable: ['b is down'] }),
     rollouts: { rollouts: [Rollout.create({ id: 'r1', needsFollowUp: true })] },

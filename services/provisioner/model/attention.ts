@@ -2,12 +2,6 @@
 
 import type { SiteProblem } from './problem.ts';
 
-/** A fault of a component, which the provisioner may later list as a problem of the same kind and subject. */
-export interface UnlistedFault extends SiteProblem {
-  /** True if a listed problem explains it, so that it needs no announcement of its own. */
-  readonly isExplained: boolean;
-}
-
 /** Nodes with a finding, machines that wait for approval, or a change that has failed on machines. */
 export interface FleetCause extends SiteProblem {
   readonly affected: number;
@@ -29,7 +23,8 @@ export interface FleetView {
 }
 
 export interface SiteAttention {
-  readonly faults: readonly UnlistedFault[];
+  /** The problems that only the site's status shows. */
+  readonly statusProblems: readonly SiteProblem[];
   /** Undefined if the nodes, the rollouts or the changes cannot be read. */
   readonly fleet: FleetView | undefined;
 }

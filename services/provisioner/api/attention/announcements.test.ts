@@ -7,7 +7,7 @@ import {
   findAttention,
   type SiteReport,
 } from '../../../../shared/attention/attention.ts';
-import type { FaultKind } from '../../../../shared/attention/faults.ts';
+import { type allKinds, type ProblemKind, problemKinds } from '../../../../shared/attention/kinds.ts';
 import { ListChangesResponse } from '../../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import { FindingGroup } from '../../../../shared/gen/slipway/provisioner/v1/findings.ts';
 import { GetFleetHealthResponse } from '../../../../shared/gen/slipway/provisioner/v1/fleet.ts';
@@ -25,7 +25,6 @@ import type { ProvisioningEvent } from '../../model/event.ts';
 import type { SiteProblem } from '../../model/problem.ts';
 import { type FindingCode, findingCodes, rules } from '../../monitoring/diagnosis/rules.ts';
 import { viewIntervalMs } from '../../monitoring/problems/fleet-announcer.ts';
-import { problemKinds } from '../../monitoring/problems/kinds.ts';
 import { SiteAnnouncer } from '../../monitoring/problems/site-announcer.ts';
 import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
 import { toSiteAttention } from './convert-attention.ts';
@@ -136,23 +135,27 @@ const failingWebhook: Site = {
   webhooks: { webhooks: [{ name: 'cmdb', state: WebhookState.RETRYING, lastError: untrusted }] },
 };
 
-const faults: Record<FaultKind, Site> = {
+const unlistedKinds: Record<Exclude<keyof typeof allKinds, ProblemKind>, Site> = {
   PAUSED: { status: { pause: { paused: true, message: untrusted } } },
   NOT_READY: { status: { ready: false, notReadyBecause: untrusted } },
-  MEMBER_DOWN: { status: { cluster: { members: [{ name: 'c', error: untrusted }] } } },
-  ENROLMENT_CLOSED: { status: { nodeKeys: { enrolmentClosed: true } } },
-  PROFILES_INVALID: { status: { profiles: { problem: untrusted } } },
-  NO_REVISION: { status: { profiles: { publication: { whyNone: 'none is published' } } } },
-  HELPER_FAILING: { status: { breaker: { open: true, message: untrusted } } },
-  DISCOVERY_UNREACHABLE: { status: { discoveries: [{ connected: false }] } },
   EVENTS_LOST: { status: { log: { lost: 1n } } },
   QUEUE_FULL: { status: { queue: { entries: 1, limit: 1 } } },
-  WEBHOOK_FAILING: failingWebhook,
-  CREDENTIAL_EXPIRY: {
-    status: { credentials: [{ name: 'tls.cert', usable: true, expiresAt: new Date(1e8) }] },
-  },
-  SIGNER_UNAVAILABLE: { status: { credentials: [{ name: 'key', usable: false, message: untrusted }] } },
-  FILE_INVALID: { status: { credentials: [{ name: 'key', usable: true, message: untrusted }] } },
+};
+const shortLived: Site = {
+  status: { credentials: [{ name: 'tls.cert', usable: true, expiresAt: new Date(1e8) }] },
+};
+
+/** By the kind and the subject of the announcement. The store has these keys, so they must not change. */
+const statusSites: Record<string, Site> = {
+  'PAUSED site': unlistedKinds.PAUSED,
+  'NOT_READY provisioner': unlistedKinds.NOT_READY,
+  'EVENTS_LOST event log': unlistedKinds.EVENTS_LOST,
+  'QUEUE_FULL queue': unlistedKinds.QUEUE_FULL,
+  'MEMBER_DOWN c': { status: { cluster: { members: [{ name: 'c', error: untrusted }] } } },
+  'MEMBER_DOWN cluster': { status: { cluster: { unownedPartitions: 1 } } },
+  'DISCOVERY_UNREACHABLE discovery': { status: { discoveries: [{ connected: false }] } },
+  'WEBHOOK_FAILING cmdb': failingWebhook,
+  'CREDENTIAL_EXPIRY tls.cert': shortLived,
 };
 
 function siteWithFinding(code: FindingCode): Site {
@@ -160,10 +163,10 @@ function siteWithFinding(code: FindingCode): Site {
   return { causes: [nodes(code)], problems: isListed ? [problem('NODE_CREDENTIALS')] : [] };
 }
 
-/** The compiler requires each topic and each kind of fault. The problems and the findings come from their tables. */
+/** The compiler requires each topic and each unlisted kind. The problems and the findings come from their tables. */
 const sources: Record<AttentionCause['topic'], [string, Site][]> = {
   SERVICE: [
-    ...Object.entries(faults),
+    ...Object.entries(statusSites),
     ...Object.keys(problemKinds)
       .filter((kind) => kind !== 'NODE_CREDENTIALS' && kind !== 'ROLLOUT_UNRESOLVED')
       .map((kind): [string, Site] => [
@@ -211,13 +214,26 @@ test.each<[string, Site]>([
   expect([await run(60, {}), await run(30, site), await run(60, {})].flat()).toEqual([]);
 });
 
-test('takes a stale fault for no continuation and no escalation of a listed problem', async () => {
+test.each(Object.entries(statusSites))('announces %s after 30 to 40 s', async (key, site) => {
   const { run } = cluster();
-  const listed = { problems: [problem('NO_REVISION', 'profiles')] };
+  expect([await run(30, site), await run(10, site)]).toEqual([[], [`+${key}`]]);
+});
+
+test('takes a stale status for no continuation and no escalation of a listed problem', async () => {
+  const { run } = cluster();
+  const listed = { problems: [problem('CREDENTIAL_EXPIRY', 'tls.cert')] };
   const whenListedFor = async (seconds: number) =>
-    [await run(seconds, listed), await run(10, faults.NO_REVISION), await run(70, {})].flat();
+    [await run(seconds, listed), await run(10, shortLived), await run(70, {})].flat();
   expect(await whenListedFor(10)).toEqual([]);
-  expect(await whenListedFor(60)).toEqual(['+NO_REVISION profiles', '-NO_REVISION profiles']);
+  expect(await whenListedFor(60)).toEqual(['+CREDENTIAL_EXPIRY tls.cert', '-CREDENTIAL_EXPIRY tls.cert']);
+});
+
+test('announces lost events only once the store can be written', async () => {
+  const { run } = cluster();
+  const lost = unlistedKinds.EVENTS_LOST;
+  const full = { ...lost, problems: [problem('STORE_UNWRITABLE', 'data_dir')] };
+  expect(await run(120, full)).toEqual(['+STORE_UNWRITABLE data_dir']);
+  expect((await run(70, lost)).sort()).toEqual(['+EVENTS_LOST event log', '-STORE_UNWRITABLE data_dir']);
 });
 
 test.each<[string, Site, Site]>([
@@ -234,7 +250,7 @@ test.each<[string, Site, Site]>([
     { causes: [nodes('UPDATE_WAITING')], secondary: [nodes('OUTDATED')] },
   ],
   [
-    'a fault becomes a listed problem',
+    'its early stage becomes a listed problem',
     failingWebhook,
     { ...failingWebhook, problems: [problem('WEBHOOK_FAILING', 'cmdb')] },
   ],
@@ -286,8 +302,8 @@ test.each<[string, Site, Site]>([
   ],
   [
     'lost events while the disk is full again',
-    faults.EVENTS_LOST,
-    { ...faults.EVENTS_LOST, problems: [problem('STORE_UNWRITABLE')] },
+    unlistedKinds.EVENTS_LOST,
+    { ...unlistedKinds.EVENTS_LOST, problems: [problem('STORE_UNWRITABLE')] },
   ],
 ])('does not end the announcement of %s', async (_, before, after) => {
   const { run } = cluster();

@@ -45,7 +45,7 @@ export function toFleetView(report: SiteReport, causes: readonly AttentionCause[
   };
 }
 
-/** Returns false if the cause is announced as a listed problem, or as the fault of a component. */
+/** Returns false if the cause is announced as a problem of a service or of a rollout. */
 function isAnnouncedHere(cause: AttentionCause): boolean {
   switch (cause.topic) {
     case 'SERVICE':

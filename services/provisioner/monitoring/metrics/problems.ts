@@ -1,8 +1,8 @@
 // Provides the gauge of the site's problems.
 
+import { problemKinds } from '../../../../shared/attention/kinds.ts';
 import type { Metrics } from '../../../../shared/telemetry/metrics.ts';
 import { type SiteProblem, severities } from '../../model/problem.ts';
-import { problemKinds } from '../problems/kinds.ts';
 
 export function registerProblemMetric(metrics: Metrics, list: () => readonly SiteProblem[]): void {
   metrics.gauge({

@@ -3,13 +3,13 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import * as z from 'zod';
+import type { ProblemKind } from '../../../../shared/attention/kinds.ts';
 import { clip } from '../../../../shared/text.ts';
 import type { ProvisioningEvent } from '../../model/event.ts';
 import { problemKey, type SiteProblem, severities } from '../../model/problem.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
 import { siteEntry } from '../../state/store/space.ts';
-import type { ProblemKind } from './kinds.ts';
 
 export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;
@@ -19,10 +19,8 @@ export interface AnnouncerOptions extends Pick<Runtime, 'clock' | 'events'> {
 }
 
 export interface ObservedProblem extends SiteProblem {
-  /** True for an unlisted fault, which has the delay of a routine kind and never escalates. */
-  readonly isFault?: boolean;
-  /** True if it only continues an earlier announcement. */
-  readonly cannotStart?: boolean;
+  /** True if only the site's status shows it. It then has the delay of a routine kind, and never escalates. */
+  readonly isFromStatus?: boolean;
   /** The subjects that have the same cause. It continues the announcement of the first one that has any. */
   readonly aliases?: readonly string[];
 }
@@ -92,11 +90,14 @@ export class ProblemAnnouncer {
   observe(problems: readonly ObservedProblem[]): void {
     const now = this.#options.clock.monotonic();
     for (const [key, { seenAt }] of this.#ended) if (now - seenAt > quiet.maxMs) this.#ended.delete(key);
+    const isStoreUnwritable = problems.some(({ kind }) => kind === 'STORE_UNWRITABLE');
     const seen = new Set<string>();
     for (const observed of problems) {
       const found = { ...observed, subject: this.#subjectOf(observed) };
       const key = problemKey(found);
-      if (seen.has(key) || (found.cannotStart && !this.#storedKeys.has(key))) continue;
+      if (seen.has(key)) continue;
+      // A log that is dropping events would drop this announcement too, so it waits for the store.
+      if (found.kind === 'EVENTS_LOST' && isStoreUnwritable && !this.#storedKeys.has(key)) continue;
       seen.add(key);
       this.#current.set(key, this.#track(key, found, now));
     }
@@ -142,8 +143,8 @@ export class ProblemAnnouncer {
 
   #track(key: string, found: ObservedProblem, now: number): Tracked {
     const known = this.#current.get(key);
-    // A fault is polled less often, so it can be the stale trace of a listed problem that has just gone.
-    if (found.isFault && known && hasStarted(known)) return { ...known, seenAt: now };
+    // The status is polled less often, so it can still show the early stage of a listed problem that has just gone.
+    if (found.isFromStatus && known && hasStarted(known)) return { ...known, seenAt: now };
     const problem = problemSchema.parse({ ...found, message: clip(found.message, maxMessageBytes) });
     const last = this.#ended.get(key);
     const quietMs = last ? Math.min(last.quietMs * quiet.factor, quiet.maxMs) : quiet.initialMs;
@@ -172,8 +173,8 @@ function hasStarted({ since, seenAt, delayMs }: Tracked): boolean {
   return seenAt - since >= delayMs;
 }
 
-function startDelayOf({ kind, isFault }: ObservedProblem): number {
-  return startDelayMs[isFault || routineKinds.includes(kind) ? 'routine' : 'other'];
+function startDelayOf({ kind, isFromStatus }: ObservedProblem): number {
+  return startDelayMs[isFromStatus || routineKinds.includes(kind) ? 'routine' : 'other'];
 }
 
 /** A problem escalates with each higher severity, and at 10, 100 and 1,000 nodes and so on. */

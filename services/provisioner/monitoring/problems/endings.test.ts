@@ -2,6 +2,7 @@
 // for each. A row without `endsOn` must outlast ten years in which nothing else happens.
 
 import { describe, expect, test } from 'vitest';
+import { type ProblemKind, problemKinds } from '../../../../shared/attention/kinds.ts';
 import type { RunId } from '../../../../shared/model/identity.ts';
 import { quietSite } from '../../../../test/support/diagnosis.ts';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
@@ -16,7 +17,6 @@ import { diagnose } from '../diagnosis/diagnose.ts';
 import { type FindingCode, findingCodes } from '../diagnosis/rules.ts';
 import type { SiteState } from '../diagnosis/subject.ts';
 import { BackupProbe } from './backup-probe.ts';
-import { type ProblemKind, problemKinds } from './kinds.ts';
 import { findProblems, type ProblemSources } from './problems.ts';
 
 const hourMs = 3_600_000;

@@ -1,5 +1,6 @@
 // Derives the list of the site's problems from the state of the components, and readiness from that list.
 
+import { type ProblemKind, problemKinds } from '../../../../shared/attention/kinds.ts';
 import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
 import { emptyStoreAdvice } from '../../../../shared/model/empty-store.ts';
 import type { Readiness } from '../../../../shared/telemetry/monitor.ts';
@@ -21,7 +22,6 @@ import type { NodeRecords } from '../../state/records/node-records.ts';
 import type { DatabaseHealth } from '../../state/store/database-health.ts';
 import type { CredentialState, StaleFile } from '../status/credentials.ts';
 import type { Webhooks } from '../webhooks/webhooks.ts';
-import { type ProblemKind, problemKinds } from './kinds.ts';
 import { operatorExpiries } from './operator-expiry.ts';
 import type { SizeLimit } from './size-limits.ts';
 

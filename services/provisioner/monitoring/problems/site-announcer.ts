@@ -9,7 +9,7 @@ import { FleetAnnouncer } from './fleet-announcer.ts';
 export class SiteAnnouncer {
   readonly #problems: ProblemAnnouncer;
   readonly #fleet: FleetAnnouncer;
-  #faults: SiteAttention['faults'] = [];
+  #statusProblems: readonly ObservedProblem[] = [];
   #relatedRollouts: FleetView['relatedRollouts'] = new Map();
 
   constructor(options: AnnouncerOptions) {
@@ -17,20 +17,14 @@ export class SiteAnnouncer {
     this.#fleet = new FleetAnnouncer(options);
   }
 
-  /** The problems and faults that have lasted long enough to be announced, and have not ended. */
+  /** The problems that have lasted long enough to be announced, and have not ended. */
   get started(): SiteProblem[] {
     return this.#problems.started;
   }
 
-  /** Debounces this member's listed problems, with the latest faults. It needs no store. Call it every few seconds. */
+  /** Debounces this member's listed problems, with those of the latest status. It needs no store. Call it every few seconds. */
   observeProblems(listed: readonly SiteProblem[]): void {
-    // A fault shares the announcement of the problem that it can become.
-    const faults = this.#faults.map((fault) => ({
-      ...fault,
-      isFault: true,
-      cannotStart: fault.isExplained,
-    }));
-    this.#problems.observe([...listed.map((problem) => this.#withAliases(problem)), ...faults]);
+    this.#problems.observe([...listed.map((problem) => this.#withAliases(problem)), ...this.#statusProblems]);
   }
 
   announceProblems(): Promise<void> {
@@ -38,8 +32,8 @@ export class SiteAnnouncer {
   }
 
   /** Call it after each pause of `viewIntervalMs`. */
-  async announceAttention({ faults, fleet }: SiteAttention): Promise<void> {
-    this.#faults = faults;
+  async announceAttention({ statusProblems, fleet }: SiteAttention): Promise<void> {
+    this.#statusProblems = statusProblems.map((problem) => ({ ...problem, isFromStatus: true }));
     if (fleet === undefined) return;
     this.#relatedRollouts = fleet.relatedRollouts;
     await this.#fleet.announce(fleet);
