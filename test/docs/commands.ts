@@ -3,7 +3,6 @@
 import { Command, Help, type Option } from 'commander';
 import { type CommandGroup, commandTable, nameOf } from '../../cli/command-table.ts';
 import { connectionOptions } from '../../cli/connection/options.ts';
-import { usage as demoUsage } from '../../cli/demo/options.ts';
 import { exampleLines, examples } from '../../cli/help/examples.ts';
 import { connectionHeading, defaultTimeoutOf, usualTimeout } from '../../cli/help/format.ts';
 import { addFilterOptions } from '../../cli/options/node-filter.ts';
@@ -99,8 +98,7 @@ function section(command: Command): string {
   return [
     `### slipway ${name}`,
     paragraph(summary),
-    // The demo parses its own flags.
-    name === 'demo' ? codeBlock('text', [demoUsage.trim()]) : `\`${help.commandUsage(command).trim()}\``,
+    `\`${help.commandUsage(command).trim()}\``,
     argumentTable(command),
     ...ownFlagTables(command),
     sharedFlagsLine(command),

@@ -2,7 +2,7 @@
 
 import { apiErrors } from '../../services/provisioner/model/api-errors.ts';
 import { findingCodes, rules } from '../../services/provisioner/monitoring/diagnosis/rules.ts';
-import { problemKinds } from '../../services/provisioner/monitoring/problems/kinds.ts';
+import { problemKinds } from '../../shared/attention/kinds.ts';
 import { fillIn, renderAdvice } from '../../shared/model/advice.ts';
 import { type Cause, causes, recordFailures } from '../../shared/model/causes.ts';
 import { reportRefusals } from '../../shared/refusals/reasons.ts';
