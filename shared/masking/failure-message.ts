@@ -1,6 +1,10 @@
 // Masks or removes the hooks' output in a node's failure message, and keeps the lines that the agent has written.
 
-import { maxActivationMessageBytes, rollbackIncompletePrefix } from '../model/activation-failure.ts';
+import {
+  maxActivationMessageBytes,
+  rollbackFailedPrefix,
+  rollbackIncompletePrefix,
+} from '../model/activation-failure.ts';
 import { keepEnds } from '../text.ts';
 import { maskSecrets } from './mask-secrets.ts';
 
@@ -43,8 +47,10 @@ export function withoutOutput(message: string, note: string): string {
   const lines = message.split('\n');
   // The failure's own summary follows the list of the files that were not restored.
   const summaryLines = message.startsWith(rollbackIncompletePrefix) ? 2 : 1;
+  const isSecondSummary = (line: string) =>
+    message.startsWith(rollbackFailedPrefix) && line.startsWith('before that: ');
   const kept = lines.filter(
-    (line, index) => index < summaryLines || line.startsWith('before that: ') || agentLine.test(line),
+    (line, index) => index < summaryLines || isSecondSummary(line) || agentLine.test(line),
   );
   if (kept.length === lines.length) return message;
   const summaries = kept.filter((line) => !line.endsWith(' printed:'));

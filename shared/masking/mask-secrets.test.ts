@@ -116,6 +116,11 @@ test('removes only the output, and adds no note if there is none', () => {
   expect(withoutOutput('cannot install the files', 'note')).toBe('cannot install the files');
 });
 
+test("removes a hook's line that starts like the summary before a failed rollback", () => {
+  const summary = 'hooks.check exited with code 1';
+  expect(withoutOutput(`${summary}\nbefore that: planted-value`, 'note')).toBe(`${summary}\nnote`);
+});
+
 test('stays within the size limit of a report', () => {
   const masked = maskFailure(`hooks.check exited with code 1\n${'1 '.repeat(700)}end`, ['1']);
   expect(Buffer.byteLength(masked)).toBeLessThanOrEqual(2_048);

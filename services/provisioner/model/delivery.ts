@@ -8,7 +8,6 @@ import {
   credentialKinds,
   kindOf,
 } from '../../../shared/model/installation.ts';
-import type { NamedSecret } from '../../../shared/model/node-files.ts';
 import { tlsPathsOf } from './certificate-files.ts';
 import { type CertificateRequest, tlsIdOf, tlsRequestsOf } from './certificate-request.ts';
 import type { HelperInput, HelperReply, ServerClaims } from './helper.ts';
@@ -25,11 +24,6 @@ export interface Delivery {
   readonly refused?: true | undefined;
   /** True if a profile has inserted secrets. A renewal runs the hooks too, so it needs an agent that protects them. */
   readonly hasSecrets?: true | undefined;
-  /**
-   * Set with `hasSecrets`: one keyed digest of the secrets' values, and their names unless those are too long. Older releases
-   * stored neither.
-   */
-  readonly secrets?: { readonly digest: string; readonly names?: readonly string[] | undefined } | undefined;
   /** Empty if the helper replied. */
   readonly profile: string;
   readonly revision: string;
@@ -48,13 +42,6 @@ export interface Delivery {
   readonly digestKey: string;
   /** The keyed digest of each part of the configuration, by path. Credentials are left out, but their terms are not. */
   readonly digests: Readonly<Record<string, string>>;
-}
-
-/** The values of the secrets that a node may have. */
-export interface RecalledSecrets {
-  readonly values: readonly NamedSecret['value'][];
-  /** False if the node may have others, which the site no longer has. */
-  readonly isComplete: boolean;
 }
 
 /** The names, claims and paths that a renewal reuses. */

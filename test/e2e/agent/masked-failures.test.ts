@@ -13,7 +13,7 @@ import { Site, slipway, timeoutMs } from './site.ts';
 
 const patiently = { timeout: timeoutMs, interval: 500 };
 
-/** The agent of `blind` is not told the value, because its file has only a transformed one. It is like an agent of 0.6.0. */
+/** The agent of `blind` is not told the value, because its file has only a transformed one. So it cannot mask. */
 const filters = { told: '', blind: '| upcase' };
 const names = Object.keys(filters);
 
@@ -101,6 +101,7 @@ test("a secret that another service's hook prints is masked everywhere, also aft
     return explanations;
   };
   const masked = expect.stringMatching(/postgres:\/\/app:\[secret\]@db\/app with Basic YXBwO\[secret\]/);
+  const withheld = expect.stringContaining('a secret that the agent has not masked');
 
   writeFileSync(join(site.root, 'worker.sh'), script);
   await rotate();
@@ -115,14 +116,14 @@ test("a secret that another service's hook prints is masked everywhere, also aft
   appendFileSync(join(site.directory, 'provisioner.yaml'), `\nwebhooks: ${JSON.stringify(webhooks)}\n`);
 
   await restart();
-  expect(await run('apply', writeProfiles(site, 'typo'), '--yes')).toEqual(masked);
-  expect(await fail()).toEqual([masked, masked]);
+  expect(await run('apply', writeProfiles(site, 'typo'), '--yes')).toEqual(withheld);
+  expect(await fail()).toEqual([masked, withheld]);
 
-  // The nodes still have the old value, which only the running provisioner remembers.
+  // The nodes still have the old value, which the site no longer has.
   await rotate();
-  expect(await fail()).toEqual([masked, masked]);
+  expect(await fail()).toEqual([masked, withheld]);
   await restart();
-  expect(await fail()).toEqual([masked, expect.stringContaining('the site can no longer recognise')]);
+  expect(await fail()).toEqual([masked, withheld]);
 
   // Only a node in provisioning mode is in discovery's list.
   await run('reprovision', 'blind');
@@ -131,7 +132,7 @@ test("a secret that another service's hook prints is masked everywhere, also aft
   expect(watched).toContain('exited with code 1');
   for (const command of ['events --earliest', 'fleet', 'status', 'rollout list', 'host blind', 'why blind'])
     expect(await run(...command.split(' '), '--json')).toMatch(/^\{/);
-  await expect.poll(() => webhook.received, patiently).toContain('no longer recognise');
+  await expect.poll(() => webhook.received, patiently).toContain('has not masked');
   await site.provisioner.stop();
 
   // Discovery did relay the value.

@@ -6,7 +6,7 @@ import type { HelperReply } from '../../model/helper.ts';
 // Limits the cost of the search.
 /**
  * A node's files with secrets, for [masking](agent.md#hooks-and-secrets) by its agent.
- * @limit agent The agent does not receive the secrets' values, so only the provisioner masks them.
+ * @limit agent The agent does not receive the secrets' values, so the site keeps only the summary of a failure.
  */
 const maxContentBytes = 2 ** 20;
 

@@ -2,8 +2,8 @@
 
 import { Fitness } from '../../cluster/fitness.ts';
 import { PartitionWork } from '../../cluster/partition-work.ts';
-import { FailureMasker } from '../../cycle/intake/failure-masker.ts';
 import { Intake, type IntakeOptions } from '../../cycle/intake/intake.ts';
+import { OutputFilter } from '../../cycle/intake/output-filter.ts';
 import { Reports } from '../../cycle/intake/reports.ts';
 import { OperatorPause } from '../../cycle/queue/pause.ts';
 import { Scheduler } from '../../cycle/queue/scheduler.ts';
@@ -66,7 +66,7 @@ export function createIntake(
   scheduler: Scheduler,
   readmission: Readmission,
   followers: NonNullable<IntakeOptions['followers']>,
-): FailureMasker {
+): OutputFilter {
   const reports = new Reports({
     ...runtime,
     confirmations,
@@ -92,13 +92,12 @@ export function createIntake(
     readmission,
     followers,
   });
-  return new FailureMasker({
+  return new OutputFilter({
     ...runsRuntime,
     intake,
     recordOf: records.get,
-    secretsOf: deliveries.isEnabled
-      ? (record, runId) => deliveries.secretsOf(record, runId, profiles?.current)
-      : undefined,
+    mayHaveSecrets: (record, runId) =>
+      deliveries.mayHaveSecrets(record, runId, Boolean(profiles?.current.secrets.size)),
     owns,
   });
 }
@@ -131,7 +130,7 @@ export function createWork(
   { confirmations, breaker }: Runs,
   parts: {
     readonly scheduler: Scheduler;
-    readonly intake: FailureMasker;
+    readonly intake: OutputFilter;
     readonly updater: Updater;
     readonly pause: OperatorPause;
     readonly restore: (partitions: readonly number[]) => Promise<void>;

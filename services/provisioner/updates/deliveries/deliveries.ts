@@ -4,7 +4,7 @@ import type { Identity, RunId } from '../../../../shared/model/identity.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
 import { collectivesOf } from '../../content/tokens/server-claims.ts';
 import type { NodeKeysMode } from '../../model/binding.ts';
-import { type Deliveries, type Delivery, hasKnownFiles, type RecalledSecrets } from '../../model/delivery.ts';
+import { type Deliveries, type Delivery, hasKnownFiles } from '../../model/delivery.ts';
 import { matchRecord } from '../../model/delivery-match.ts';
 import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.ts';
 import type { Inventory } from '../../model/inventory.ts';
@@ -13,7 +13,6 @@ import type { Runtime } from '../../model/runtime.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
 import type { NodeRecordStore } from '../../state/store/node-record-store.ts';
 import { Space } from '../../state/store/space.ts';
-import { DeliveredSecrets, type SiteValues } from './delivered-secrets.ts';
 import {
   type DeliveryEntry,
   decodeEntry,
@@ -51,7 +50,6 @@ export class StoredDeliveries implements Deliveries {
   readonly isEnabled: boolean;
   readonly #options: StoredDeliveriesOptions;
   readonly #entries: Space<DeliveryEntry>;
-  readonly #secrets = new DeliveredSecrets();
   #storedKey: Secret | undefined;
   #created = 0;
   #sweeping = Promise.resolve();
@@ -69,10 +67,7 @@ export class StoredDeliveries implements Deliveries {
       runId,
       profile: reply.profile?.name ?? '',
       revision: reply.profile?.revision ?? '',
-      ...(reply.secrets && {
-        hasSecrets: true,
-        secrets: this.#secrets.describe(await this.key(), input.identity, reply.secretValues ?? []),
-      }),
+      ...(reply.secrets && { hasSecrets: true }),
       input: packInput(input),
       factsDigest: input.inventory.factsDigest,
       ...(await this.digest(input.identity, reply)),
@@ -133,18 +128,19 @@ export class StoredDeliveries implements Deliveries {
   }
 
   /**
-   * Returns the secrets that a node may have had during a run: those of all its stored deliveries.
+   * Returns true if a node may have had secrets during a run. If the store has lost that run's delivery or the installed
+   * one, as after a restore, `siteHasSecrets` decides.
    *
-   * @param site undefined if the site has no profiles
    * @throws the store's error
    */
-  async secretsOf(record: NodeRecord, runId: RunId, site: SiteValues | undefined): Promise<RecalledSecrets> {
+  async mayHaveSecrets(record: NodeRecord, runId: RunId, siteHasSecrets: boolean): Promise<boolean> {
+    if (!this.isEnabled) return false;
     const stored = await this.list(record.identity);
+    if (stored.some(({ hasSecrets }) => hasSecrets)) return true;
     const match = matchRecord(stored, record);
     const needed = [stored.find((each) => each.runId === runId), ...(match ? [match.installed] : [])];
     const isLost = needed.some((each) => each === undefined || !hasKnownFiles(each));
-    const { values, isComplete } = this.#secrets.recall(await this.key(), record.identity, stored, site);
-    return { values, isComplete: isComplete && !(isLost && site?.secrets.size) };
+    return isLost && siteHasSecrets;
   }
 
   /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */

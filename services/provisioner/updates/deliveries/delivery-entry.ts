@@ -79,7 +79,6 @@ export const deliveryEntrySchema = z.object({
       renewal: z.literal(true).optional(),
       refused: z.literal(true).optional(),
       hasSecrets: z.literal(true).optional(),
-      secrets: z.object({ digest: text, names: texts.optional() }).optional(),
       profile: text,
       revision: text,
       credentialExpiresAt: z.number().optional(),

@@ -95,7 +95,7 @@ function* partsOf(reply: HelperReply, hasServerToken: boolean): Generator<Part> 
   yield [partNames.SERVER_TOKEN, [ou, lifetime, collectivesOf(reply), pubSubjects, granted.sort()]];
 }
 
-/** Optional attributes must not change the digests that earlier releases stored. */
+/** Optional attributes must not change the digests in stored deliveries that lack them. */
 function omitIfAllUnset(...attributes: readonly unknown[]): readonly unknown[] {
   return attributes.some(Boolean) ? attributes : [];
 }
