@@ -24,8 +24,7 @@ export function describeCopy({ of, changed }: CopiedDisk): string {
 }
 
 /**
- * Returns the lines with the next steps. The variable lasts until the next reboot, and unlike a key in the settings file,
- * it does not stop an older agent after a fallback.
+ * Returns the lines with the next steps. The variable lasts until the next reboot, so nobody has to remove it.
  *
  * @param identity the name under which the agent would start
  */

@@ -73,7 +73,7 @@ export async function probeConnection(options: ProbeOptions): Promise<string | u
 
 /**
  * Sends the SHUTDOWN report of a boot that never ran, which discovery verifies like any other, but does not pass on. An
- * enrolled node leaves out its token, so that an older discovery service needs its binding too.
+ * enrolled node leaves out its token, because the probe must show that discovery accepts its key.
  */
 async function sendProbe({ identity, port, signal, ...options }: ProbeOptions): Promise<ProbeResult> {
   const { config, clock, log } = options;

@@ -156,7 +156,7 @@ export async function startBoot(
   return { agent, provisioning, reporter, credentialWatch, installation };
 }
 
-/** Reads the times from the installed credentials if an older version committed them. */
+/** Reads the times from the installed credentials if the stored manifest lacks them. */
 async function addCredentialTimes(store: NodeStore, { clock, random }: BootOptions): Promise<void> {
   const { configuration } = store.state;
   if (configuration === undefined || configuration.credentials !== undefined) return;

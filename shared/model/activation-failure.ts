@@ -30,7 +30,7 @@ export interface ActivationFailure {
 
 export const maxActivationMessageBytes = 2_048;
 
-/** Starts the message of a failure whose rollback failed too. Older services recognise it only by this. */
+/** Starts the message of a failure whose rollback failed too. */
 export const rollbackFailedPrefix = 'rollback failed: ';
 
 /** Starts the message instead if only restoring the files failed. */

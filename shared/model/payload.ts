@@ -3,7 +3,7 @@
 import type { CredentialList } from './installation.ts';
 import type { NodeDirectory, NodeFile, SecretUse } from './node-files.ts';
 
-/** Everything that a node needs to leave provisioning mode. Absent strings are empty. An older provisioner omits the optional fields. */
+/** Everything that a node needs to leave provisioning mode. Absent strings are empty. */
 export interface Payload {
   /** JSON object of strings, in the helper's order. */
   readonly configurationJson: string;

@@ -55,7 +55,7 @@ export class Downloader {
   }
 
   /**
-   * Waits for the requested download, or makes one if an older provisioner has requested none.
+   * Waits for the requested download, or makes one if this process has received no request, as after a restart.
    *
    * @throws Error with the cause, after which the next request tries again; the signal's reason
    */

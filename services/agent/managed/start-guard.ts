@@ -71,7 +71,7 @@ export function guardExit(versions: Versions, process: NodeJS.Process): (error?:
     hasLocalFault ||= isSystemError(error);
   });
   process.on('exit', (code) => {
-    // An older version would run a copied disk as its node, so this must not lead to a fallback.
+    // A copied disk must stop the agent for good, so it leads neither to a restart nor to a fallback.
     if (isCopiedDisk) return versions.clearStarts();
     // The systemd unit does not restart the agent after exit code 2, so the launcher would never go back.
     if (code === 2 && versions.isUnproven) process.exitCode = 1;

@@ -22,7 +22,6 @@ import {
   rollbackIncompletePrefix,
 } from '../../../shared/model/activation-failure.ts';
 import { clip, keepEnds } from '../../../shared/text.ts';
-import { recordedRun } from './compat/older-progress.ts';
 import { withInstalled } from './delivered-credentials.ts';
 import { type Failure, failureOf, maxSummaryBytes } from './failure-text.ts';
 import {
@@ -41,6 +40,7 @@ import { awaitingActivation, nextStepOf } from './interrupted.ts';
 import { type Journal, type JournalAccess, readJournal, type Transaction, writeJournal } from './journal.ts';
 import { readMachineId } from './machine-id.ts';
 import { type Management, withServicePaths } from './management.ts';
+import { noOlderProgress } from './older-run.ts';
 import { pruneOriginals, restorableOriginals, saveOriginals } from './originals.ts';
 import { overridesAfterRollback, remainingOverrides, unknownOverrides } from './overrides.ts';
 import { lstatIfExists } from './paths.ts';
@@ -89,7 +89,7 @@ export class Activation {
   async run(): Promise<void> {
     const run =
       this.#journal.hook_run ?? this.#serviceRun.olderRun(this.#store.state.activationFailure?.runId);
-    this.#journal = { ...this.#journal, hook_run: run };
+    this.#journal = { ...this.#journal, ...noOlderProgress, hook_run: run };
     await this.#finishRollback();
     const { transaction } = this.#journal;
     if (transaction !== undefined) {
@@ -128,7 +128,7 @@ export class Activation {
     return this.#journal.run_kind === 'renewal' ? undefined : this.#options.management;
   }
 
-  /** Only the manifest shows which attributes an older agent has set, and reprovisioning replaces the manifest. */
+  /** Reads the set attributes from the manifest if the stored journal has no `overrides`. Reprovisioning replaces the manifest. */
   #adoptOlderOverrides(): void {
     const { configuration } = this.#store.state;
     if (this.#journal.overrides !== undefined) return;
@@ -216,7 +216,7 @@ export class Activation {
           });
         transaction = this.#save(
           { ...transaction, phase: 'INSTALLING', originals, services },
-          recordedRun(run),
+          { hook_run: run },
         );
       }
       installFiles(transaction);
@@ -270,7 +270,7 @@ export class Activation {
     const journal = {
       ...this.#journal,
       managed: this.#journal.new_managed,
-      ...recordedRun(undefined),
+      hook_run: undefined,
       secret_paths: this.#secretPaths(untouched),
       originals,
       overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),

@@ -64,7 +64,7 @@ export function recordMachine(stateDir: string, identity: Identity, machine: Mac
   return changedMarks(last, machine);
 }
 
-/** Returns the node's record, with every field. Agents of 0.6.0 or older keep none, but have some marks elsewhere. */
+/** Returns the node's record, with every field. A journal stored by 0.6.0 or older has none, but has some marks elsewhere. */
 function lastMachine(journal: Journal, identity: Identity): MachineRecord {
   const unknown = { identity, machine_id: undefined, firmware_uuid: undefined, host_names: undefined };
   const { machine, names_before: interrupted } = journal;

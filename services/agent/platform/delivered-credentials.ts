@@ -52,7 +52,7 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
   });
 }
 
-/** Adds installed files to the journal's list. Earlier releases listed only the files that they created. */
+/** Adds installed files to the journal's list. A stored journal without `replaced` lists only the created files. */
 export function withInstalled(journal: Journal, files: readonly { readonly path: string }[]): Journal {
   const created = new Set(journal.created);
   const all = new Set([...(journal.replaced ?? []), ...files.map(({ path }) => path)]);

@@ -91,7 +91,7 @@ export function withoutFormerNames(journal: Journal): Journal {
   };
 }
 
-/** Also covers a file that an older agent has installed. */
+/** Also covers a file that was installed under a journal without `delivered_names`. */
 async function namesInDeliveredFiles(
   state: NodeState | undefined,
   isSelected: (path: string) => boolean,

@@ -29,7 +29,7 @@ const overrideSchema = z.object({
   path: z.string(),
   attribute: z.enum(attributeNames),
   value: z.int(),
-  /** DEFAULT if Slipway created the path with the attribute. UNKNOWN if an older agent set it. */
+  /** DEFAULT if Slipway created the path with the attribute. UNKNOWN if it was set under a journal without `overrides`. */
   earlier: z.union([z.int(), z.enum(['DEFAULT', 'UNKNOWN'])]),
   /** Set if the group's bits in the earlier mode were the mask of an ACL. */
   had_acl: z.literal(true).optional(),
@@ -69,7 +69,10 @@ const transactionSchema = z.object({
   adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
   /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
   displaced: z.array(z.string()).default([]),
-  /** The services to activate, for agents of 0.6.0 or older. Known from INSTALLING on. */
+  /**
+   * The services to activate. Known from INSTALLING on. An agent without `hook_run`, which can run again after a failed
+   * upgrade, would otherwise commit the files without running any service's hooks.
+   */
   services: z.array(z.string()).optional(),
 });
 
@@ -108,7 +111,7 @@ const hookRunSchema = z.object({
     .optional(),
 });
 
-/** The form in which agents of 0.6.0 or older record the progress of the hooks. See older-progress.ts. */
+/** The progress of the hooks in a journal that an agent of 0.6.0 or older has stored. Only older-run.ts reads it. */
 const olderProgressSchema = z.object({
   /** The services that the latest activation drops, and whose hook it has started. */
   stopped_services: z.array(z.string()).optional(),
@@ -137,9 +140,9 @@ const journalSchema = z.object({
   created: z.array(z.string()),
   /** Installed files that existed before. One is removed only if it is a credential of another node. */
   replaced: z.array(z.string()).optional(),
-  /** The originals of installed files. Unset if an older version made the last activation. */
+  /** The originals of installed files. Unset in a journal that was stored before agents kept originals. */
   originals: z.array(originalSchema).optional(),
-  /** The attributes that Slipway has set and not reset. An older version deletes the list. */
+  /** The attributes that Slipway has set and not reset. Unset in a journal that was stored before agents listed them. */
   overrides: z.array(overrideSchema).optional(),
   /** The files that hold a secret. */
   secret_paths: z.array(z.string()).optional(),
@@ -153,9 +156,9 @@ const journalSchema = z.object({
   names_before: z.object({ machine: z.string(), names: z.array(z.string()) }).optional(),
   /** Directories that Slipway created. One is removed only if a file takes its place. */
   created_directories: z.array(z.string()).optional(),
-  /** The machine ID at the last successful activation. Agents of 0.6.0 or older compare it instead of `machine`. */
+  /** The machine ID at the last successful activation. It also shows that the node has been configured. */
   machine_id: z.string().optional(),
-  /** An older version deletes it. */
+  /** Unset in a journal that an agent of 0.6.0 or older has stored. */
   machine: machineSchema.optional(),
   /** True once an activation has succeeded on this machine. */
   has_activated: z.boolean().default(false),
@@ -176,7 +179,7 @@ const journalSchema = z.object({
   own_discovery: z.array(z.string()).optional(),
   /** The settings of the latest activation, even if it is in progress or was rolled back. */
   new_managed: storedSettingsSchema.optional(),
-  /** The definitions of the site's former services that an agent of 0.4.0 has left in `services_to_deactivate`. */
+  /** Only in a journal that an agent of 0.4.0 has stored: the site's former services in `services_to_deactivate`. */
   dropped_services: z.custom<ManagedServices>().optional(),
   /** The services with an unresolved problem, oldest first. */
   unstopped_services: z
@@ -216,7 +219,7 @@ export function readJournal(stateDir: string): Journal {
   const path = journalPath(stateDir);
   try {
     const journal = journalSchema.parse(JSON.parse(readFileSync(path, 'utf8')));
-    // Older versions did not record directories, so those that hold Slipway's files count as its own.
+    // If a stored journal has no `created_directories`, those that hold Slipway's files count as its own.
     return { created_directories: [...new Set(journal.created.flatMap(ancestors))], ...journal };
   } catch (cause) {
     if (errorCode(cause) === 'ENOENT') return { created: [], has_activated: false };

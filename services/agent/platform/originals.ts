@@ -75,7 +75,7 @@ export function saveOriginals(
   return saved;
 }
 
-/** Early releases listed replaced files only in the manifest, which forgets them when the node is reprovisioned. */
+/** Recognises a journal that was stored before agents listed replaced files. The manifest loses those at reprovisioning. */
 function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, created }: Journal): boolean {
   return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
 }

@@ -9,7 +9,7 @@
 // An attribute keeps its current value in these cases:
 //
 // - Slipway has never set it, so a local chmod or chown stays.
-// - An older agent set it and recorded no earlier value, or the agent's user may not assign that value.
+// - It was set under a journal without `overrides`, or the agent's user may not assign that value.
 // - The configuration comes from the helper. The next configuration from a profile then resets it.
 // - The profile drops a file that stays in place, because the file still has the delivered content.
 // - The profile drops a directory and has no path below it, and a reset could expose data: either Slipway created the
@@ -42,7 +42,7 @@ type Assignment = Pick<Override, 'path' | 'attribute' | 'value'>;
 const fields = { mode: 'mode', owner: 'uid', group: 'gid' } as const;
 const setgid = 0o2000;
 
-/** Returns the overrides of a configuration that an older agent installed without recording the earlier values. */
+/** Returns the overrides of an installed configuration whose stored journal has no `overrides`, and so no earlier values. */
 export function unknownOverrides(installed: CommittedConfiguration): Override[] {
   return assignmentsOf(installed).map((each) => ({ ...each, earlier: 'UNKNOWN' }));
 }
@@ -80,7 +80,7 @@ export function overridesAfterRollback(
   { overrides: planned, directories }: Transaction,
   stuck: readonly { readonly path: string }[],
 ): Journal['overrides'] {
-  // An older agent began the transaction, so the journal has no list either.
+  // If a stored transaction has no `overrides`, its journal has none either.
   if (planned === undefined) return undefined;
   const left = new Set([...stuck.map(({ path }) => path), ...directories.map((path) => `${path}/`)]);
   const added = planned.filter(({ path }) => left.has(path) && statsOf(path) !== undefined);

@@ -12,12 +12,12 @@ import {
 import { maxServices } from '../../../shared/agent/state/managed-settings.ts';
 import { messageOf } from '../../../shared/errors.ts';
 import { clip } from '../../../shared/text.ts';
-import { readOlderRun, recordedRun } from './compat/older-progress.ts';
 import { describeFiles } from './describe-files.ts';
 import { maxSummaryBytes } from './failure-text.ts';
 import { changesFile } from './file-transaction.ts';
 import type { HookRunner, HookRunnerOptions } from './hook-runner.ts';
 import type { HookRun, Journal, JournalAccess, Transaction } from './journal.ts';
+import { readOlderRun } from './older-run.ts';
 import { machineStart } from './progress-file.ts';
 import { nodeService, type OwnServices, servicesOf } from './service.ts';
 import { changedUnits, type readUnits } from './systemd.ts';
@@ -54,7 +54,7 @@ export class ServiceRun {
     return { run, services: touched.filter((name) => findService(after, name) !== undefined) };
   }
 
-  /** Returns the run that an older agent has left unfinished, if there is one. */
+  /** Returns the run that is unfinished in a stored journal without `hook_run`, if there is one. */
   olderRun(failedRunId: string | undefined): HookRun | undefined {
     return readOlderRun(
       this.#journal.read(),
@@ -100,11 +100,11 @@ export class ServiceRun {
   async startOfRollback({ run_id: runId, phase }: Transaction): Promise<Partial<Journal>> {
     const { hook_run: run, unstopped_services: problems } = this.#journal.read();
     const hasRebooted = run?.machine_start !== machineStart();
-    if (run === undefined || (phase !== 'ACTIVATED' && !hasRebooted)) return recordedRun(undefined);
+    if (run === undefined || (phase !== 'ACTIVATED' && !hasRebooted)) return { hook_run: undefined };
     const changed =
       run.steps.length === 0 ? [] : changedUnits(run.units ?? {}, await this.#options.readUnits());
     return {
-      ...recordedRun({ ...run, rollback: { has_rebooted: hasRebooted, changed_units: changed, steps: [] } }),
+      hook_run: { ...run, rollback: { has_rebooted: hasRebooted, changed_units: changed, steps: [] } },
       unstopped_services: problems?.filter((each) => each.run_id !== runId),
     };
   }
@@ -135,11 +135,11 @@ export class ServiceRun {
     if (failures.length > 0)
       await reportFailure(run.run_id, failures.map(({ message }) => message).join('\n'));
     this.#settle(verdict, run.run_id);
-    this.#journal.record(recordedRun(undefined));
+    this.#journal.record({ hook_run: undefined });
   }
 
   #recordSteps(run: HookRun): void {
-    this.#journal.record(recordedRun({ ...run, step_machine_start: machineStart() }));
+    this.#journal.record({ hook_run: { ...run, step_machine_start: machineStart() } });
   }
 
   get #definitions(): Pick<Change, 'node' | 'before' | 'after'> {

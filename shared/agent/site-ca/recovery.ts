@@ -85,7 +85,7 @@ export class CaRecovery {
       const { statementsJson } = await callUnary(client.getCaStatements.bind(client), {}, options);
       if (ca.apply(parseStatements(statementsJson))) this.#attempts = 0;
     } catch (error) {
-      // A failed call, as to an older discovery, must not distract from the certificate error.
+      // A failed call must not distract from the certificate error.
       log[error instanceof RpcError ? 'debug' : 'warn'](
         { event: 'ca_recovery_failed', discovery: address, why: messageOf(error) },
         "cannot update the site's CAs from discovery",

@@ -34,7 +34,7 @@ export function credentialFilesOf(
 }
 
 /**
- * Finds the credentials by their names and order, because older releases did not list them. Standard files come first,
+ * Finds the credentials by their names and order, for a stored manifest that does not list them. Standard files come first,
  * and issued certificates last.
  */
 export function inferCredentialFiles(files: readonly { readonly path: string }[]): CredentialFile[] {

@@ -107,12 +107,9 @@ const archive = map({
     .toLowerCase(),
 }).optional();
 
-const versionRule = expected('a version such as 0.4.1 or 0.5.0-rc.1');
+const versionRule = expected('a version such as 1.2.3 or 1.3.0-rc.1');
 export const releaseSchema = map({
-  version: z
-    .string(versionRule)
-    .regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\da-z.-]{1,40})?$/i, versionRule)
-    .refine((version) => !/^0+\.0*[0-3]\./.test(version), 'agents before 0.4.0 cannot be managed'),
+  version: z.string(versionRule).regex(/^\d{1,9}\.\d{1,9}\.\d{1,9}(?:-[\da-z.-]{1,40})?$/i, versionRule),
   amd64: archive,
   arm64: archive,
 }).refine((each) => each.amd64 ?? each.arm64, expected('an archive for amd64, arm64 or both'));

@@ -94,7 +94,7 @@ const schema = z.object({
       reconnect_timeout_ms: z.number().optional(),
     })
     .optional(),
-  // The defaults cover manifests that older versions wrote.
+  // The defaults cover stored manifests that lack these keys.
   release: z.string().optional(),
   upgraded: z.boolean().default(false),
   hold: lockHolder.optional(),
@@ -107,7 +107,6 @@ const schema = z.object({
       cause: activationCauseSchema,
     })
     .optional(),
-  // An older version deletes the values when it next writes the manifest.
   known_secrets: z
     .object({
       values: z.array(z.object({ name: z.string(), value: z.string() })),

@@ -64,19 +64,19 @@ export interface CommittedConfiguration {
   readonly keepOriginals?: true | undefined;
   /** Set if an attribute that Slipway has set, and that this configuration omits, returns to its earlier value. */
   readonly resetAttributes?: true | undefined;
-  /** The symbolic links in the requested paths. Undefined if an older version committed the configuration. */
+  /** The symbolic links in the requested paths. Undefined if the stored manifest lacks the key. */
   readonly links?: readonly string[] | undefined;
   /** The agent's settings that await activation. From then on, the platform keeps them. */
   readonly managed?: ManagedSettings | undefined;
   /** The files that hold a secret. */
   readonly secretPaths?: readonly string[] | undefined;
-  /** Null if no credential expires. Undefined if an older version committed the configuration. */
+  /** Null if no credential expires. Undefined if the stored manifest lacks the key. */
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */
   readonly updateRunId?: RunId | undefined;
   /** Set from the first update or renewal on. See {@link configurationIdOf}. */
   readonly configurationId?: RunId | undefined;
-  /** Undefined if an older agent or provisioner made the configuration. */
+  /** Undefined if the stored manifest or the Configure call did not list them. */
   readonly credentialFiles?: readonly CredentialFile[] | undefined;
 }
 
@@ -257,7 +257,7 @@ export function withLockHolder(
   return { ...state, lockHolder, formerLockHolders };
 }
 
-/** Returns the run that delivered the files. Older versions did not record whether their last run was a renewal. */
+/** Returns the run that delivered the files. A stored manifest without that ID does not show whether its last run was a renewal. */
 export function configurationIdOf({ configurationId, updateRunId, runId }: CommittedConfiguration): RunId {
   return configurationId ?? updateRunId ?? runId;
 }

@@ -1,6 +1,5 @@
-// Converts the progress of the hooks to and from the form in which agents of 0.6.0 or older record it. An upgrade or a
-// fallback can change the agent in the middle of an activation, and an older agent deletes `hook_run` from the journal.
-// Remove it when an agent can no longer upgrade from, or fall back to, those releases.
+// Reads the progress of the hooks from a journal that an agent of 0.6.0 or older has left in the middle of an activation or
+// a rollback. Such a journal has no `hook_run`.
 
 import {
   type Change,
@@ -9,11 +8,11 @@ import {
   owns,
   type Service,
   stopHookOf,
-} from '../../../../shared/agent/services/change.ts';
-import type { Result, StepRecord } from '../../../../shared/agent/services/step.ts';
-import { describeFiles } from '../describe-files.ts';
-import type { HookRun, Journal, OlderProgress, Transaction } from '../journal.ts';
-import { machineStart, ProgressFile } from '../progress-file.ts';
+} from '../../../shared/agent/services/change.ts';
+import type { Result, StepRecord } from '../../../shared/agent/services/step.ts';
+import { describeFiles } from './describe-files.ts';
+import type { HookRun, Journal, OlderProgress, Transaction } from './journal.ts';
+import { machineStart, ProgressFile } from './progress-file.ts';
 
 type Definitions = Pick<Change, 'node' | 'before' | 'after'>;
 
@@ -23,22 +22,14 @@ const interrupted: Result = {
   message: 'an older agent did not record the result of the hook',
 };
 
-/** Returns the journal's fields for a run, or for none. */
-export function recordedRun(run: HookRun | undefined): Pick<Journal, 'hook_run'> & OlderProgress {
-  const { steps = [], rollback } = run ?? {};
-  const stopped = steps.filter(({ hook }) => hook !== 'activate').map(({ service }) => service);
-  // A service that the rollback has deactivated may only be stopped for a trial.
-  const isRestored = (name: string) =>
-    (rollback?.steps.findLast(({ service }) => service === name)?.hook ?? 'deactivate') !== 'deactivate';
-  return {
-    hook_run: run,
-    stopped_services: stopped.length === 0 ? undefined : stopped,
-    restoring: rollback && run?.run_id,
-    restoring_service: undefined,
-    services_to_restore: rollback && steps.map(({ service }) => service).filter((name) => !isRestored(name)),
-    undo_steps: undefined,
-  };
-}
+/** Clears the fields that {@link readOlderRun} reads, so that a run is not read again after its end. */
+export const noOlderProgress: OlderProgress = {
+  stopped_services: undefined,
+  restoring: undefined,
+  restoring_service: undefined,
+  services_to_restore: undefined,
+  undo_steps: undefined,
+};
 
 /**
  * Returns the activation or the rollback that an older agent has begun, or undefined if there is none.
