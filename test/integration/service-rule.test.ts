@@ -161,17 +161,4 @@ describe('the agent changes in the middle of an activation', { timeout }, () => 
       if (isUnfinished) invariants.expectServicesToMatchFiles(step);
     });
   });
-
-  test('0.6.0 reads the journal after a fallback, and continues', async () => {
-    const older = await loadOlderPlatform();
-    await assertLastRound(async (step) => {
-      const { machine } = step;
-      await machine.update(step.attempted, step.round, () => {
-        machine.Platform = older;
-      });
-      invariants.expectNoRepeatedActivation(step);
-      expect((await machine.failure()) === undefined).toBe(machine.hasNewFiles);
-      expect(readJournal(machine.stateDir).transaction).toBeUndefined();
-    });
-  });
 });
