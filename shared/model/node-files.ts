@@ -38,12 +38,12 @@ export interface NamedSecret {
 const maxSecretValues = {
   /**
    * The secret values that an agent receives at once, for [masking](agent.md#hooks-and-secrets).
-   * @limit agent The agent does not receive the values, so only the provisioner masks them.
+   * @limit agent The agent does not receive the values, so the site keeps only the summary of a failure.
    */
   count: 256,
   /**
    * The total size of the secret values that an agent receives at once, for masking.
-   * @limit agent The agent does not receive the values, so only the provisioner masks them.
+   * @limit agent The agent does not receive the values, so the site keeps only the summary of a failure.
    */
   totalBytes: 256 * 1_024,
 };
