@@ -227,7 +227,7 @@ export const runFailures = {
   },
   KEY_REQUIRED: {
     meaning: 'the node has no node key',
-    remedy: "Upgrade the node's agent, or set node_keys to optional",
+    remedy: 'Give the node an agent that has a node key, or set node_keys to optional',
   },
   NODE_RETIRED: {
     meaning: 'the name is retired',

@@ -40,7 +40,9 @@ export const apiErrors = {
     JOIN_JWT_MISSING:
       'A join rule covers the node, which has not presented a JWT yet. Reprovisioning could leave it unconfigured',
     NOT_MANAGED: 'The node does not send its hook output, because it is not managed',
-    AGENT_TOO_OLD: "The node's agent is [too old](releases.md#compatibility) for the call",
+    AGENT_TOO_OLD:
+      "The node's agent is [too old](releases.md#oldest-supported-versions), so reprovisioning could leave it unconfigured",
+    FEATURE_MISSING: "The node's agent does not implement the call",
     NOTHING_FETCHED: 'No helper input is cached for the host. Pass `--input`',
     NODE_RETIRED: 'The name is retired. `slipway identity forget` frees it',
     NODE_KEYS_OFF: 'The call needs `node_keys`',

@@ -22,7 +22,7 @@ export interface Delivery {
   readonly configurationId?: RunId | undefined;
   /** True if the site has since refused the node or replaced its key. Only a reply that accepts it permits a renewal. */
   readonly refused?: true | undefined;
-  /** True if a profile has inserted secrets. A renewal runs the hooks too, so it needs an agent that protects them. */
+  /** True if a profile has inserted secrets. */
   readonly hasSecrets?: true | undefined;
   /** Empty if the helper replied. */
   readonly profile: string;

@@ -389,7 +389,7 @@ export function awaitsResult({ outcome, configurationDigest, confirmation }: Rec
 export interface NodeFilter {
   readonly states?: readonly NodeState[] | undefined;
   readonly reasons?: readonly string[] | undefined;
-  /** A glob for the whole identity: `*` matches any text and `?` one character. Other characters are literal. */
+  /** A glob for the whole identity: `*` matches any text, `?` one character, and `[0-9a]` one of a set. */
   readonly match?: string | undefined;
   readonly labels?: Readonly<Record<string, string>> | undefined;
   readonly identities?: readonly string[] | undefined;

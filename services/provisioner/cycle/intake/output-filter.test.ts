@@ -50,19 +50,19 @@ function delivery(id: RunId, hasSecrets?: true): Delivery {
 
 test.each([
   ['keeps the output of a node without secrets', [delivery(runId)], true, message],
-  ['keeps the output on a restored site without secrets', [], false, message],
-  ['removes the output if the run delivered a secret', [delivery(runId, true)], false, withheld],
+  ['keeps the output on a restored site without profiles', [], false, message],
+  ['removes the output if the run delivered a secret', [delivery(runId, true)], true, withheld],
   [
     'removes the output if the run dropped the last secret of the site',
     [delivery(earlierRunId, true), delivery(runId)],
-    false,
+    true,
     withheld,
   ],
-  ['removes the output if a site with secrets has lost the delivery', [], true, withheld],
-])('%s', async (_title, stored, siteHasSecrets, expected) => {
+  ['removes the output if a site with profiles has lost the delivery', [], true, withheld],
+])('%s', async (_title, stored, hasProfiles, expected) => {
   const { deliveries } = memoryDeliveries();
   for (const each of stored) await deliveries.store(node.identity, each);
-  const { filter, passed } = setUp((record, id) => deliveries.mayHaveSecrets(record, id, siteHasSecrets));
+  const { filter, passed } = setUp((record, id) => deliveries.mayHaveSecrets(record, id, hasProfiles));
   filter.handle(failure());
   await vi.waitFor(() => expect(passed).toEqual([expected]));
 });

@@ -159,7 +159,7 @@ const table = {
     health: 'FAILING',
     title: 'with an agent that is too old',
     meaning:
-      "An enrolled node's agent is [too old](releases.md#compatibility) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
+      "An enrolled node's agent is [too old](releases.md#oldest-supported-versions) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
     advice: [causes.AGENT_TOO_OLD.remedy, updates.retry],
     detect: assessment.agentTooOld,
   },

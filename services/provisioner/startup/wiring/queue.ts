@@ -97,7 +97,7 @@ export function createIntake(
     intake,
     recordOf: records.get,
     mayHaveSecrets: (record, runId) =>
-      deliveries.mayHaveSecrets(record, runId, Boolean(profiles?.current.secrets.size)),
+      deliveries.mayHaveSecrets(record, runId, profiles !== undefined),
     owns,
   });
 }

@@ -129,18 +129,18 @@ export class StoredDeliveries implements Deliveries {
 
   /**
    * Returns true if a node may have had secrets during a run. If the store has lost that run's delivery or the installed
-   * one, as after a restore, `siteHasSecrets` decides.
+   * one, as after a restore, it may have lost a secret too. Only profiles have secrets.
    *
    * @throws the store's error
    */
-  async mayHaveSecrets(record: NodeRecord, runId: RunId, siteHasSecrets: boolean): Promise<boolean> {
+  async mayHaveSecrets(record: NodeRecord, runId: RunId, hasProfiles: boolean): Promise<boolean> {
     if (!this.isEnabled) return false;
     const stored = await this.list(record.identity);
     if (stored.some(({ hasSecrets }) => hasSecrets)) return true;
     const match = matchRecord(stored, record);
     const needed = [stored.find((each) => each.runId === runId), ...(match ? [match.installed] : [])];
     const isLost = needed.some((each) => each === undefined || !hasKnownFiles(each));
-    return isLost && siteHasSecrets;
+    return isLost && hasProfiles;
   }
 
   /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */
