@@ -3,9 +3,9 @@
 import { StartError } from '../../../../../shared/process/start-error.ts';
 import type { Secret } from '../../../../../shared/trust/secret.ts';
 import { DatabaseUnavailableError } from '../database-health.ts';
-import { refuseOlderMembers } from './compat/older-members.ts';
 import { Database, DatabaseError, type Queryable } from './database.ts';
 import { createKeyedTables } from './keyed-schema.ts';
+import { refuseOlderMembers } from './member-versions.ts';
 import { compatibleVersion, migrations } from './migrations.ts';
 import { createRecordSideTables } from './record-side-tables.ts';
 
