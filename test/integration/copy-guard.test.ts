@@ -112,14 +112,13 @@ test('an instance that is down does not keep a copy from using another', async (
   expect(copy.admitted.mock.calls).toEqual([[undefined]]);
 });
 
-test('a discovery service of an older release clears a copy, and an unreachable one does not', async () => {
+test('an unreachable discovery service does not clear a copy', async () => {
   const { clock, start } = await discovery();
-  const failing = (code: status) => () => Promise.reject(new RpcError(code, 'failed'));
-  const withOlder = start('a', ['log', 'r1'], failing(status.UNIMPLEMENTED));
-  const withNone = start('b', ['log', 'r1'], failing(status.UNAVAILABLE));
+  const withNone = start('b', ['log', 'r1'], () =>
+    Promise.reject(new RpcError(status.UNAVAILABLE, 'failed')),
+  );
   const call = withNone.guard.assertCleared(signal).catch((error) => error);
   await clock.advance(20_000);
-  expect(withOlder.admitted.mock.calls).toEqual([[undefined]]);
   expect(withNone.admitted.mock.calls).toEqual([['failed']]);
   expect(withNone.guard.holdsWebhooks).toBe(false);
   expect(await call).toMatchObject({ failure: { kind: 'NOT_SENT' } });

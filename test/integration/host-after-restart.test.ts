@@ -45,7 +45,7 @@ it('GetHost loads the runs from before a restart from the event log', async () =
   const { earlier: _, ...run } = before.runs[0];
   expect(unseen.runs).toMatchObject([{ ...failed, earlier: true, run_id: run.run_id, fence: run.fence }]);
   expect(unseen.waits).toMatchObject([{ cause: 'WAIT_CAUSE_SIGHTING' }]);
-  expect(unseen.waits[0].message).toContain('NOT_PROVISIONING');
+  expect(unseen.record.findings[0].reason).toBe('NOT_PROVISIONING');
   const { provisioner_started_at: startedAt } = unseen;
   expect(Math.abs(Number(startedAt.seconds) - Date.now() / 1000)).toBeLessThan(60);
   expect(Number(startedAt.seconds)).toBeGreaterThanOrEqual(Number(unseen.runs[0].started_at.seconds));

@@ -315,7 +315,7 @@ describe('GetHost', () => {
     for (let runs = 1; runs <= 3; runs++) {
       discovery.send(sighting(nodes, node));
       await site.line(({ failures_in_row: failures }) => failures === runs);
-      const { host, waits, runs: response } = await call('GetHost', { identity: node.identity });
+      const { host, waits, record, runs: response } = await call('GetHost', { identity: node.identity });
       const failed = {
         failures_in_a_row: runs,
         last_outcome: 'OUTCOME_FAILED',
@@ -327,7 +327,10 @@ describe('GetHost', () => {
         discovery: discovery.address,
       };
       expect(response).toHaveLength(runs);
-      expect(waits[0].message).toMatch(/HELPER_EXIT.*no such rack/s);
+      expect(record.findings[0]).toMatchObject({
+        reason: 'HELPER_EXIT',
+        details: expect.stringContaining('no such rack'),
+      });
       if (runs < 3) {
         expect(host).toMatchObject({ state: 'HOST_STATE_RELEASED', state_until: null, ...failed });
         expect(waits).toMatchObject([{ cause: 'WAIT_CAUSE_SIGHTING', until: null }]);

@@ -11,11 +11,8 @@ import {
 import { optionalTimestamp, toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
 import { activationReason } from '../../../shared/model/activation-failure.ts';
 import { isCallHome } from '../../../shared/model/route.ts';
-import { joinSentences } from '../../../shared/text.ts';
 import type { StepName } from '../model/event.ts';
-import type { Finding } from '../model/finding.ts';
 import type { OutcomeKind } from '../model/outcome.ts';
-import { colon } from '../monitoring/diagnosis/format.ts';
 import type { HostSummary, RunDetails } from '../monitoring/status/host-queries.ts';
 import type { Wait as DomainWait } from '../monitoring/status/waits/wait.ts';
 
@@ -72,14 +69,8 @@ export function toRun(run: RunDetails): Run {
   };
 }
 
-/** @param finding added to the message, which is the only explanation that commands before 0.4.0 show */
-export function toWait({ cause, until, details }: DomainWait, finding?: Finding): Wait {
-  const message = joinSentences(details, finding && describeFinding(finding));
-  return { cause: WaitCause[cause], until: optionalTimestamp(until), message, details };
-}
-
-function describeFinding({ cause, reason, details, advice }: Finding): string {
-  return joinSentences(`The node ${cause}${colon(reason)}${colon(details)}`, `What to do: ${advice}`);
+export function toWait({ cause, until, details }: DomainWait): Wait {
+  return { cause: WaitCause[cause], until: optionalTimestamp(until), message: details, details };
 }
 
 function toStep(step: StepName | undefined): Step {

@@ -45,7 +45,7 @@ export async function getHost(
   const isUnmatched = record && wentToHelper(record) && overview.status().profiles !== undefined;
   return {
     host: toHost(host),
-    waits: waits.map((wait, index) => toWait(wait, index === 0 ? diagnosis?.findings[0] : undefined)),
+    waits: waits.map(toWait),
     runs: runs.map(toRun),
     record: record && diagnosis && toWireRecord(record, diagnosis, clock.now()),
     ...(binding && { binding }),

@@ -36,11 +36,10 @@ function setUp() {
   const store = new MemoryKeyedStore();
   const clock = new FakeClock();
   const events = { publish: vi.fn() };
-  const obstacles = { members: [] as string[], discovery: [] as string[] };
+  const obstacles = { members: [] as string[] };
   const enforced = new Set<string>();
   const discovery = {
     sendRevocations: async () => ({ enforcedBy: ['discovery d1'], unconfirmed: [] }),
-    describeObstacles: async () => obstacles.discovery,
   };
   const revocations = new Revocations({ kind: 'tokens', store, enforced, discovery, events, clock });
   const issued = new IssuedTokens({
@@ -227,19 +226,16 @@ describe('ListTokens', () => {
 });
 
 describe('RevokeTokens', () => {
-  test.each(['members', 'discovery'] as const)(
-    'changes nothing while %s report an obstacle',
-    async (source) => {
-      const { revoke, obstacles, enforced, store } = setUp();
-      obstacles[source].push('x1 runs an older release');
-      await expect(revoke([hashOf(1)])).rejects.toMatchObject({
-        code: status.FAILED_PRECONDITION,
-        reason: 'SITE_NOT_READY',
-        message: expect.stringContaining('x1'),
-      });
-      expect([enforced.size, await store.count('revoked-tokens')]).toEqual([0, 0]);
-    },
-  );
+  test('changes nothing while a member is an obstacle', async () => {
+    const { revoke, obstacles, enforced, store } = setUp();
+    obstacles.members.push('member x1 does not answer');
+    await expect(revoke([hashOf(1)])).rejects.toMatchObject({
+      code: status.FAILED_PRECONDITION,
+      reason: 'SITE_NOT_READY',
+      message: expect.stringContaining('x1'),
+    });
+    expect([enforced.size, await store.count('revoked-tokens')]).toEqual([0, 0]);
+  });
 
   test('applies a revocation that another member has accepted, whatever the obstacles', async () => {
     const { revoke, obstacles, enforced } = setUp();

@@ -221,9 +221,7 @@ async function assertRevocable(
       'TOKENS_OFF',
       'features.jwt is off, so the provisioner checks no tokens',
     );
-  const obstacles = (
-    await Promise.all([peerSettings.describeObstacles(), revocations.describeObstacles()])
-  ).flat();
+  const obstacles = await peerSettings.describeObstacles();
   if (obstacles.length > 0) throw refusal(status.FAILED_PRECONDITION, 'SITE_NOT_READY', obstacles.join('; '));
   if (!revocations.hasRoomFor(fingerprints))
     throw refusal(

@@ -32,7 +32,7 @@ export interface SightedNode {
   readonly enrolled?: boolean | undefined;
   /** Set by an enrolled, configured node that accepts updates. */
   readonly checkIn?: CheckIn | undefined;
-  /** The time until the next check-in. An older discovery service does not send it. */
+  /** With `checkIn`: the time until the next one. */
   readonly checkInIntervalMs?: number | undefined;
   /** Set if discovery accepts an acknowledgement of the check-in. */
   readonly unacknowledgedSequence?: bigint | undefined;
@@ -72,7 +72,7 @@ export interface ProvisionedEvent extends WithServiceProblems {
   readonly isCheckIn?: true;
   /** Set if the node rolled back its last update or renewal. */
   readonly updateFailure?: ActivationFailure;
-  /** With `updateFailure`: when the discovery process started, by its own clock. Older releases do not send it. */
+  /** With `updateFailure`: when the discovery process started, by its own clock. */
   readonly discoveryStartedAt?: number | undefined;
 }
 

@@ -11,7 +11,6 @@ function member(store: MemoryKeyedStore, publish = vi.fn(), kind: RevocationKind
   const keys = new RevokedKeys();
   const discovery = {
     sendRevocations: async () => ({ enforcedBy: [], unconfirmed: [] }),
-    describeObstacles: async () => [],
   };
   return {
     keys,

@@ -24,7 +24,7 @@ export interface RevocationsOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;
   /** The hashes that this process refuses. Undefined if it checks no certificates, or no tokens. */
   readonly enforced: { add(hash: string, at: number): unknown } | undefined;
-  readonly discovery: Pick<Sightings, 'sendRevocations' | 'describeObstacles'>;
+  readonly discovery: Pick<Sightings, 'sendRevocations'>;
 }
 
 /** `name` is empty for a token, and `at` is in Unix milliseconds. A hash with an unreadable value is still revoked. */
@@ -59,11 +59,6 @@ export class Revocations {
   /** Returns false if revoking the hashes would exceed {@link maxRevocations}. */
   hasRoomFor(hashes: readonly string[]): boolean {
     return new Set([...this.#all.keys(), ...hashes]).size <= maxRevocations;
-  }
-
-  /** Returns a line for each discovery instance that is too old to enforce these revocations. */
-  describeObstacles(): Promise<string[]> {
-    return this.#options.discovery.describeObstacles(this.#options.kind);
   }
 
   /** Loads the stored hashes, and stores those that are missing. @throws the store's error */

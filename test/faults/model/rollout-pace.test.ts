@@ -45,21 +45,16 @@ test('calls in every node at once if the instances have room', { timeout }, asyn
 });
 
 test.each([
-  ['one rollout', 1, false],
-  ['two rollouts', 2, false],
-  ['a discovery of release 0.4.0', 1, true],
-])(
-  'counts no node as absent while it waits for a stream, with %s',
-  { timeout },
-  async (_, rollouts, isOlder) => {
-    const site = await PaceSite.start({ nodes: 40, settings: { max_streams: 4 }, isOlder });
-    site.occupyStreams(4, 1_500);
-    const selections = Array.from({ length: rollouts }, (_, part) =>
-      site.names.filter((_, index) => index % rollouts === part),
-    );
-    expect(await site.update(selections, 10, 3_600)).toBeGreaterThan(1_500);
-  },
-);
+  ['one rollout', 1],
+  ['two rollouts', 2],
+])('counts no node as absent while it waits for a stream, with %s', { timeout }, async (_, rollouts) => {
+  const site = await PaceSite.start({ nodes: 40, settings: { max_streams: 4 } });
+  site.occupyStreams(4, 1_500);
+  const selections = Array.from({ length: rollouts }, (_, part) =>
+    site.names.filter((_, index) => index % rollouts === part),
+  );
+  expect(await site.update(selections, 10, 3_600)).toBeGreaterThan(1_500);
+});
 
 test('waits for the next check-in of the nodes of an instance that has left', {
   timeout,

@@ -3,6 +3,10 @@
 import { once } from 'node:events';
 import { Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import {
+  BindingServiceService,
+  type SendHeartbeatResponse,
+} from '../../../shared/gen/slipway/discovery/v1/bindings.ts';
+import {
   type Node,
   NodeDiscoveryServiceService,
   type NodeEvent,
@@ -14,6 +18,10 @@ import {
 import { toDuration } from '../../../shared/grpc/time.ts';
 
 type WatchStream = ServerWritableStream<WatchNodesRequest, Buffer>;
+type Reply = (error: null, response: unknown) => void;
+
+/** The service has been up for long enough to know that there is no other provisioner. */
+const heartbeatReply: SendHeartbeatResponse = { others: [], uptime: toDuration(3_600_000) };
 
 export class FakeDiscovery {
   /** The WatchNodes requests received, oldest first. */
@@ -83,13 +91,17 @@ export class FakeDiscovery {
       },
       {
         watchNodes: (stream: WatchStream) => this.#watch(stream),
-        discover: (_call: unknown, callback: (error: null, response: unknown) => void) => {
+        discover: (_call: unknown, callback: Reply) => {
           this.discovers += 1;
           this.#changed.dispatchEvent(new Event('discover'));
           callback(null, { sighted: 0, probed: 0 });
         },
       },
     );
+    this.#server.addService(BindingServiceService, {
+      sendHeartbeat: (_call: unknown, callback: Reply) => callback(null, heartbeatReply),
+      setBindings: (_call: unknown, callback: Reply) => callback(null, {}),
+    });
     this.#port = await new Promise<number>((resolve, reject) => {
       this.#server.bindAsync(`127.0.0.1:${port}`, credentials, (error, bound) => {
         if (error === null) resolve(bound);

@@ -21,8 +21,6 @@ export interface PaceOptions {
   /** Discovery's settings. */
   readonly settings?: Readonly<Record<string, unknown>>;
   readonly keepsOpen?: (index: number) => boolean;
-  /** Omits the fields that a discovery of release 0.4.0 does not send. */
-  readonly isOlder?: boolean;
 }
 
 type Instance = Awaited<ReturnType<typeof startSwitchboard>>;
@@ -174,10 +172,7 @@ export class PaceSite {
   #callIn(wanted: readonly WantedNode[]): CallInAnswer[] {
     return this.#instances.map((instance, index) => {
       const response = callInNodes(instance, wanted as readonly (WantedNode & { identity: Identity })[]);
-      return answerOf(
-        `d${index}`,
-        this.#options.isOlder ? { ...response, waiting: [], capacity: undefined } : response,
-      );
+      return answerOf(`d${index}`, response);
     });
   }
 

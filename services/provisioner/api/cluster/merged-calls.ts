@@ -27,7 +27,7 @@ import { toPauseStatus } from '../convert-pause.ts';
 import { mergePending } from '../identity-service.ts';
 import { mergeProblems } from '../inspection-service.ts';
 import type { LocalMethod } from './local-method.ts';
-import { isUnknownRpc, whyMemberFailed } from './peers.ts';
+import { whyMemberFailed } from './peers.ts';
 import { livePeers, memberTimeoutMs, type RoutedCall } from './routed-call.ts';
 
 export async function listClusterPending(
@@ -74,8 +74,6 @@ export async function listClusterAuthorities(
 function withoutReport(member: Member, error: unknown): ServiceAuthorities {
   const name = `member ${member.name}`;
   if (member.state === 'DOWN') return ServiceAuthorities.create({ name, state: ServiceReportState.DOWN });
-  if (isUnknownRpc(error))
-    return ServiceAuthorities.create({ name, state: ServiceReportState.OLDER_RELEASE });
   return ServiceAuthorities.create({
     name,
     state: ServiceReportState.UNREACHABLE,
@@ -99,12 +97,12 @@ export async function listClusterOperators(
   call: RoutedCall<ListOperatorsResponse>,
 ): Promise<ListOperatorsResponse> {
   const answers = livePeers(call.membership).map((member) =>
-    call.at(member, memberTimeoutMs(call)).catch((error: unknown) => {
-      const why = isUnknownRpc(error)
-        ? 'it is too old to note its callers; upgrade it'
-        : whyMemberFailed(error);
-      return { certificates: [], gaps: [`member ${member.name}: ${why}`] };
-    }),
+    call
+      .at(member, memberTimeoutMs(call))
+      .catch((error: unknown) => ({
+        certificates: [],
+        gaps: [`member ${member.name}: ${whyMemberFailed(error)}`],
+      })),
   );
   const lists: ListOperatorsResponse[] = await Promise.all([call.here(), ...answers]);
   const merged = new Map<string, OperatorCertificate>();
@@ -147,10 +145,9 @@ export async function revokeInCluster(call: RoutedCall<RevocationReach>): Promis
   const others = view.members.filter(({ instance }) => instance !== self.instance);
   const answers = others.map((member) =>
     call.at(member, memberTimeoutMs(call)).catch((error: unknown) => {
-      const tooOld = `member ${member.name}: it is too old to enforce revocations; upgrade it`;
       const forget = `; if the member is gone for good, run "slipway cluster forget ${member.name}"`;
       const why = messageOf(error) + (member.state === 'DOWN' ? forget : '');
-      return { enforcedBy: [], unconfirmed: [isUnknownRpc(error) ? tooOld : why] };
+      return { enforcedBy: [], unconfirmed: [why] };
     }),
   );
   const all: RevocationReach[] = [own, ...(await Promise.all(answers))];

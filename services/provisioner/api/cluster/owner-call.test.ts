@@ -1,14 +1,12 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test, vi } from 'vitest';
-import { invalidField, RpcError } from '../../../../shared/grpc/errors.ts';
+import { RpcError } from '../../../../shared/grpc/errors.ts';
 import { callOwner } from './owner-call.ts';
 import { PeerError } from './peers.ts';
 import type { RoutedCall } from './routed-call.ts';
 
-test.each([
-  ['this release', new RpcError(status.UNIMPLEMENTED, 'unknown')],
-  ['0.6.0', invalidField('path', 'unknown')],
-])('fails without a retry if the owner lacks the RPC, and refuses it as %s does', async (_, refusal) => {
+test('fails without a retry if the owner lacks the RPC', async () => {
+  const refusal = new RpcError(status.UNIMPLEMENTED, 'unknown');
   const membership = {
     self: { instance: 'a' },
     owns: () => false,

@@ -15,7 +15,6 @@ import type { Membership } from '../../cluster/membership.ts';
 import type { ForwardResult } from '../../cluster/metrics.ts';
 import type { SettingDigests } from '../../cluster/peer-settings.ts';
 import type { Member } from '../../model/member.ts';
-import { rejectsPath } from './compat/unknown-path.ts';
 
 /** A member did not execute a call, or its response was lost. */
 export class PeerError extends Error {
@@ -45,7 +44,7 @@ export function whyMemberFailed(error: unknown): string {
 /** Returns true if a member refused a call because its release lacks the RPC. */
 export function isUnknownRpc(error: unknown): boolean {
   if (!(error instanceof PeerError && error.cause instanceof RpcError)) return false;
-  return error.cause.code === status.UNIMPLEMENTED || rejectsPath(error.cause);
+  return error.cause.code === status.UNIMPLEMENTED;
 }
 
 export interface PeerCall {

@@ -22,8 +22,6 @@ const maxConcurrentDials = 32;
 /** Three times the longest `check_in_interval`. */
 const maxSilenceMs = 3 * 3_600_000;
 
-/** Half of the default `max_streams`, for an instance that does not report its capacity. */
-const assumedStreams = 1_000;
 const minMoveMs = 600_000;
 
 export class PresenceProbe {
@@ -39,8 +37,7 @@ export class PresenceProbe {
 
   /** The number of nodes that the discovery instances have room for, according to their latest answers. */
   get room(): number {
-    const answered = this.#answers.filter((answer) => answer !== undefined);
-    return answered.reduce((sum, { capacity }) => sum + (capacity?.callInStreams ?? assumedStreams), 0);
+    return this.capacities.reduce((sum, capacity) => sum + capacity.callInStreams, 0);
   }
 
   /** False if no instance is watched, or one has not answered the latest call. */

@@ -9,6 +9,7 @@ import {
   NodeTunnelServiceClient,
   type OpenTunnelResponse,
   type TunnelTarget,
+  InstanceCapacity as WireCapacity,
 } from '../../../../shared/gen/slipway/discovery/v1/call_home.ts';
 import { callUnary } from '../../../../shared/grpc/client/call.ts';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
@@ -43,13 +44,12 @@ export interface InstanceCapacity {
   readonly maxNodes: number;
 }
 
-/** An instance of release 0.4.0 reports neither the waiting nodes nor its capacity. */
 export interface CallInAnswer {
   readonly connected: readonly string[];
   readonly expected: readonly string[];
   /** The expected nodes for which the pool of streams had no place. */
-  readonly waiting?: readonly string[];
-  readonly capacity?: InstanceCapacity;
+  readonly waiting: readonly string[];
+  readonly capacity: InstanceCapacity;
 }
 
 export interface TunnelsOptions extends Pick<Runtime, 'clock' | 'signal'> {
@@ -130,11 +130,9 @@ export class Tunnels {
         );
         release(false);
         return answerOf(instance.address ?? instance.discovery, response);
-      } catch (error) {
-        const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
-        release(!isOlder);
-        // With an older release, only a tunnel shows whether a node has a stream.
-        return isOlder ? { connected: nodes.map(({ identity }) => identity), expected: [] } : undefined;
+      } catch {
+        release(true);
+        return undefined;
       }
     };
     return Promise.all(this.#options.instances().map(ask));
@@ -238,8 +236,7 @@ export class Tunnels {
 
 /** Converts the response of the instance at this address. */
 export function answerOf(address: string, { capacity, ...nodes }: CallInNodesResponse): CallInAnswer {
-  if (capacity === undefined) return nodes;
-  const { checkInInterval, ...counts } = capacity;
+  const { checkInInterval, ...counts } = capacity ?? WireCapacity.create();
   return { ...nodes, capacity: { ...counts, address, checkInIntervalMs: fromDuration(checkInInterval) } };
 }
 

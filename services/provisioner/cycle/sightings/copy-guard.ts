@@ -7,11 +7,9 @@
 // crashed instead, its entry expires, and the copy begins its work.
 
 import { setMaxListeners } from 'node:events';
-import { status } from '@grpc/grpc-js';
 import { sleep } from '../../../../shared/async/clock.ts';
 import { messageOf } from '../../../../shared/errors.ts';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
-import { RpcError } from '../../../../shared/grpc/errors.ts';
 import {
   type Heartbeat,
   type HeartbeatReply,
@@ -159,10 +157,7 @@ export class CopyGuard {
       try {
         this.#judge(check, own, await send(own));
       } catch (error) {
-        // A discovery service of an older release cannot list anything.
-        const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
-        if (isOlder) check.state = 'CLEAR';
-        else if (!check.isAdmitted) return describeCallFailure(messageOf(error));
+        if (!check.isAdmitted) return describeCallFailure(messageOf(error));
       }
       this.#noteIfCleared();
       onReply();

@@ -1,9 +1,8 @@
 // Fetches the site CAs that each discovery instance has loaded.
 
-import { type ChannelCredentials, status } from '@grpc/grpc-js';
+import type { ChannelCredentials } from '@grpc/grpc-js';
 import { messageOf } from '../../../../shared/errors.ts';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
-import { RpcError } from '../../../../shared/grpc/errors.ts';
 import type { SiteCas } from '../../../../shared/tls/site-cas.ts';
 import type { TlsFiles } from '../../../../shared/tls/tls-files.ts';
 import { keysOf } from '../../../../shared/trust/ca-statement.ts';
@@ -23,7 +22,7 @@ export interface DiscoveryCasOptions {
 /** See ServiceAuthorities in authorities.proto. */
 export interface InstanceCas extends SiteCas {
   readonly address: string;
-  readonly state: 'REPORTED' | 'OLDER_RELEASE' | 'UNREACHABLE';
+  readonly state: 'REPORTED' | 'UNREACHABLE';
   readonly error?: string;
 }
 
@@ -51,10 +50,13 @@ export class DiscoveryCas {
       return { ...(await client.siteCas(timeoutMs)), address, state: 'REPORTED' };
     } catch (error) {
       const issuers = await this.#presentedIssuers(instance, deadline);
-      const known = { address, issuers, trusted: [] };
-      const isOlder = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
-      if (isOlder && issuers.length > 0) return { ...known, state: 'OLDER_RELEASE' };
-      return { ...known, state: 'UNREACHABLE', error: describeCallFailure(messageOf(error)) };
+      return {
+        address,
+        issuers,
+        trusted: [],
+        state: 'UNREACHABLE',
+        error: describeCallFailure(messageOf(error)),
+      };
     } finally {
       client.close();
     }

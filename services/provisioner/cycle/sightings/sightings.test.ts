@@ -1,7 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { status } from '@grpc/grpc-js';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { RpcError } from '../../../../shared/grpc/errors.ts';
 import { loggerTo } from '../../../../shared/telemetry/logger.ts';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
 import { eventMessage, synced } from '../../../../test/support/fakes/fake-discovery.ts';
@@ -20,8 +18,6 @@ class Network {
   readonly lost: string[] = [];
   /** `KIND HASH` for each revocation that has arrived. */
   readonly revoked: string[] = [];
-  /** The addresses of the processes that lack stored revocations. */
-  readonly old = new Set<string>();
   answer: readonly string[] | Error = [];
 
   get watched(): string[] {
@@ -79,7 +75,6 @@ class Network {
       return end;
     },
     addRevocations: async (kind, hashes) => {
-      if (this.old.has(address)) throw new RpcError(status.UNIMPLEMENTED, 'unknown method');
       this.revoked.push(...hashes.map((hash) => `${kind} ${hash}`));
     },
     discover: async () => {},
@@ -191,15 +186,6 @@ describe('revocations', () => {
     await network.clock.advance(5_000);
     await sightings.sendRevocations('tokens', ['b', 'c']);
     expect(network.revoked).toEqual(['tokens b', 'tokens c']);
-  });
-
-  it('have an obstacle in an older instance, but not in one that is down', async () => {
-    const network = new Network();
-    network.listen('192.0.2.1:7412');
-    network.listen('192.0.2.2:7412');
-    network.old.add('192.0.2.2:7412');
-    const sightings = await network.watch('192.0.2.1:7412', '192.0.2.2:7412', '192.0.2.3:7412');
-    expect(await sightings.describeObstacles('tokens')).toEqual([expect.stringContaining('192.0.2.2:7412')]);
   });
 });
 

@@ -114,15 +114,6 @@ export class Sightings {
     return reach;
   }
 
-  /** Returns a line for each instance whose release lacks this kind of revocation. Omits those that do not answer. */
-  async describeObstacles(kind: RevocationKind): Promise<string[]> {
-    const lines = this.#watches.map(async (watch) => {
-      const isOld = await watch.lacksRevocations(kind, revokeTimeoutMs);
-      return isOld ? `discovery ${watch.status.address} runs an older release; upgrade it` : [];
-    });
-    return (await Promise.all(lines)).flat();
-  }
-
   /** Stops the watches and waits for them to end. */
   async stop(): Promise<void> {
     await Promise.all(this.#services.map((service) => service.stop()));

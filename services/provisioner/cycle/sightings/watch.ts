@@ -1,7 +1,6 @@
 // Watches one discovery instance: receives its snapshot, then follows its events. After a disconnection, it
 // reconnects with backoff and resumes from the last position.
 
-import { status } from '@grpc/grpc-js';
 import { validate as isUuid } from 'uuid';
 import { backoffMs } from '../../../../shared/async/backoff.ts';
 import { sleep } from '../../../../shared/async/clock.ts';
@@ -13,7 +12,6 @@ import type {
   NodeEvent as WireEvent,
 } from '../../../../shared/gen/slipway/discovery/v1/discovery.ts';
 import { describeCallFailure } from '../../../../shared/grpc/client/describe-failure.ts';
-import { RpcError } from '../../../../shared/grpc/errors.ts';
 import { fromDuration } from '../../../../shared/grpc/time.ts';
 import { type AcknowledgedCheckIn, maxAcknowledgedCheckIns } from '../../../../shared/model/check-in.ts';
 import type { NodeEvent } from '../../model/node-event.ts';
@@ -45,8 +43,6 @@ export type DiscoveryConnection = Pick<DiscoveryClient, 'watch' | 'discover' | '
 
 /** Keeps a discovery instance's copy of the bindings current. */
 export interface BindingFeed {
-  /** If true, an instance that cannot take bindings is not watched. */
-  readonly isRequired: boolean;
   /** Called for each connection. The signal is aborted when it ends. */
   start(send: (bindings: readonly PublishedBinding[]) => Promise<void>, signal: AbortSignal): void;
 }
@@ -214,19 +210,7 @@ export class Watch {
       sent.set(client, hashes.length);
       return undefined;
     } catch (error) {
-      return isUnimplemented(error)
-        ? 'it is too old to enforce revocations; upgrade it'
-        : describeCallFailure(messageOf(error));
-    }
-  }
-
-  /** Returns true if the instance answers, and its release lacks this kind of revocation. Never rejects. */
-  async lacksRevocations(kind: RevocationKind, timeoutMs: number): Promise<boolean> {
-    try {
-      await this.#client?.addRevocations?.(kind, [], timeoutMs);
-      return false;
-    } catch (error) {
-      return isUnimplemented(error);
+      return describeCallFailure(messageOf(error));
     }
   }
 
@@ -253,10 +237,6 @@ export class Watch {
       if (whyNot !== undefined) return whyNot;
       // Revocations also use this connection, so a copy must not offer it.
       this.#client = client;
-      if (bindings?.isRequired) {
-        const why = await whyNoBindings(client, ended.signal);
-        if (why !== undefined) return why;
-      }
       bindings?.start(async (entries) => await client.setBindings?.(entries, ended.signal), ended.signal);
       const why = await this.#follow(client, ended.signal);
       return copyGuard?.whyHalted ?? why;
@@ -354,21 +334,4 @@ export class Watch {
     this.#skipped += 1;
     this.#options.listener.skipped(this.#options.discovery, why);
   }
-}
-
-/** A discovery service without bindings does not report node keys either, so every enrolled node would be refused. */
-async function whyNoBindings(client: DiscoveryConnection, signal: AbortSignal): Promise<string | undefined> {
-  try {
-    await client.setBindings?.([], signal);
-    signal.throwIfAborted();
-    return undefined;
-  } catch (error) {
-    return isUnimplemented(error)
-      ? 'this discovery service does not support node_keys; upgrade it'
-      : describeCallFailure(messageOf(error));
-  }
-}
-
-function isUnimplemented(error: unknown): boolean {
-  return error instanceof RpcError && error.code === status.UNIMPLEMENTED;
 }

@@ -31,7 +31,6 @@ const approvals = {
 const events = { publish: () => {} };
 const discovery = {
   sendRevocations: async () => ({ enforcedBy: [], unconfirmed: [] }),
-  describeObstacles: async () => [],
 };
 
 describe.each(['the store', 'the file', 'the file by its ID'])('a token that is revoked in %s', (place) => {

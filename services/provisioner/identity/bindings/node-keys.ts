@@ -97,7 +97,7 @@ export class NodeKeys {
     this.enrolmentSwitch = enrolmentSwitch;
     this.keyRefusals = keyRefusals;
     this.unknownNodes = unknownNodes;
-    this.publisher = new BindingPublisher({ ...options, bindings, reservations, isRequired: mode !== 'off' });
+    this.publisher = new BindingPublisher({ ...options, bindings, reservations });
     this.enroller = new Enroller({
       ...options,
       bindings,

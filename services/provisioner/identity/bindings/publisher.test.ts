@@ -47,10 +47,3 @@ test('retries with the latest binding, and keeps the request to announce it', as
   await bind(node);
   expect((await sentWithin(1_000)).at(-1)).toMatchObject([{ nodeKey, announce: true }]);
 });
-
-test('does not retry with a discovery service that lacks the RPC', async () => {
-  const { bind, send, sentWithin } = await connect();
-  send.mockRejectedValue(new RpcError(status.UNIMPLEMENTED, 'unknown'));
-  await bind(node);
-  expect(await sentWithin(10_000)).toHaveLength(1);
-});

@@ -4,10 +4,8 @@
 // Discovery stores nothing, so after its restart another machine can hold the lease of a bound name until the
 // bindings arrive. That machine receives nothing, because the provisioner checks the node key on each connection.
 
-import { status } from '@grpc/grpc-js';
 import { sleep, type Timer } from '../../../../shared/async/clock.ts';
 import { messageOf } from '../../../../shared/errors.ts';
-import { RpcError } from '../../../../shared/grpc/errors.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
 import type { PublishedBinding } from '../../cycle/sightings/discovery-client.ts';
 import type { BindingFeed } from '../../cycle/sightings/watch.ts';
@@ -18,8 +16,6 @@ import type { Bindings } from './bindings.ts';
 import type { Reservations } from './reservations.ts';
 
 export interface PublisherOptions extends Pick<Runtime, 'clock' | 'log'> {
-  /** If true, a discovery service that cannot take bindings is not watched. */
-  readonly isRequired: boolean;
   readonly bindings: Pick<Bindings, 'get' | 'holds' | 'all'>;
   readonly reservations: Pick<Reservations, 'get'>;
 }
@@ -41,12 +37,10 @@ const retryMs = 1_000;
 const maxWindowMs = 2 * 3_600_000;
 
 export class BindingPublisher implements BindingFeed {
-  readonly isRequired: boolean;
   readonly #options: PublisherOptions;
   readonly #links = new Set<Link>();
 
   constructor(options: PublisherOptions) {
-    this.isRequired = options.isRequired;
     this.#options = options;
   }
 
@@ -92,8 +86,6 @@ export class BindingPublisher implements BindingFeed {
         await link.send(batch.flatMap(([identity, announce]) => this.#entryOf(identity, announce)));
         failures = 0;
       } catch (error) {
-        // With node_keys off, the provisioner alone enforces retirements until discovery is upgraded.
-        if (error instanceof RpcError && error.code === status.UNIMPLEMENTED) continue;
         for (const [identity, announce] of batch)
           link.changed.set(identity, announce || link.changed.get(identity) === true);
         // The watch reports a lost connection sooner than this.

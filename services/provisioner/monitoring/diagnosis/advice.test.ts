@@ -4,7 +4,6 @@ import { causes, deferrals, helperFailures, recordFailures } from '../../../../s
 import { quietSite } from '../../../../test/support/diagnosis.ts';
 import { run } from '../../../../test/support/harnesses/waits-harness.ts';
 import { nodeRecord } from '../../../../test/support/node-records.ts';
-import { toWait } from '../../api/convert-host.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 import { circumstancesOf } from './circumstances.ts';
 import { diagnose } from './diagnose.ts';
@@ -24,18 +23,12 @@ const failed = (reason: string) => ({ state: 'FAILED', reason, message: 'some de
 const deferred = (cause: string, lastStep: 'HELPER' | 'ENROL' = 'HELPER') =>
   ({ state: 'DEFERRED', run: run({ outcome: 'DEFERRED', reason: '', cause, lastStep }) }) as const;
 
-it.each(Object.keys(recordFailures))(
-  'explains %s in words, also to a command that shows only waits',
-  (reason) => {
-    const finding = first(failed(reason));
-    expect(finding).toMatchObject({ reason, details: 'some detail' });
-    expect(finding.cause).not.toMatch(/[A-Z]_[A-Z]|SOURCE/);
-    expect(finding.advice).toMatch(/^[A-Z].{20,}[^.]$/);
-    const { message } = toWait({ cause: 'BACKOFF', details: 'No run starts' }, finding);
-    expect(message).toContain(`${reason}: some detail`);
-    expect(message.endsWith(`What to do: ${finding.advice}`)).toBe(true);
-  },
-);
+it.each(Object.keys(recordFailures))('explains %s in words', (reason) => {
+  const finding = first(failed(reason));
+  expect(finding).toMatchObject({ reason, details: 'some detail' });
+  expect(finding.cause).not.toMatch(/[A-Z]_[A-Z]|SOURCE/);
+  expect(finding.advice).toMatch(/^[A-Z].{20,}[^.]$/);
+});
 
 it.each(Object.entries(deferrals))('explains a deferral for %s', (cause, { deferredBy, remedy }) => {
   const finding = first(deferred(cause, deferredBy === 'ENROLMENT' ? 'ENROL' : 'HELPER'), {

@@ -195,7 +195,7 @@ export function upgradeIgnored({ record }: Subject): Detected {
   if (record.ignoredUpgrade === undefined || record.state === 'SHUT_DOWN') return undefined;
   const { version, runId } = record.ignoredUpgrade;
   if (version !== '' && isSameRelease(record.version, version)) return undefined;
-  // A member of an older release keeps the property through its own runs. Run IDs are ordered by time.
+  // In a record that an older release stored, the property can predate the last run. Run IDs are ordered by time.
   const unchangedBy = record.update?.state === 'UNCHANGED' ? record.update.runId : undefined;
   if ([lastDeliveredRun(record), unchangedBy].some((later = runId) => later > runId)) return undefined;
   const target = version === '' ? 'an invalid version' : `version ${version}`;

@@ -47,7 +47,7 @@ export interface Survey {
   readonly stale?: readonly Identity[];
   /** Why a flush failed. */
   readonly writeError?: string | undefined;
-  /** In answer to `conditions`: the state of the member's writes to the store. Members before 0.7.0 omit it. */
+  /** In answer to `conditions`: the state of the member's writes to the store. */
   readonly writes?: 'CURRENT' | 'FAILING' | 'DELAYED' | undefined;
 }
 
@@ -65,7 +65,7 @@ export interface OwnNodesOptions {
 
 const sliceSize = 5_000;
 const maxFlushWaitMs = 5_000;
-/** Commands before 0.6.0 ignore `unassessed`, and rely on this wait. */
+/** The wait for assessments. The scope of a change filters by findings only once, and cannot act on `unassessed`. */
 const maxSettleMs = 2_000;
 
 /** Never rejects. */

@@ -100,7 +100,6 @@ it('does not return to the store just because the member that failed to write ha
 
 const silent = { message: 'member m does not answer', isTooOld: false };
 const delayed = { ...peer, writes: 'DELAYED' } as const;
-const older = { ...peer, writes: undefined };
 const tooOld = { ...silent, isTooOld: true };
 const unowned = { ...peer, partitions: partitions.slice(2) };
 
@@ -110,14 +109,6 @@ it.each([
   ["another member's write is delayed", false, [delayed], ['a', 'b'], undefined],
   ['a partition changes its owner', false, [unowned, peer], ['stored'], undefined],
   ['a partition stays without an owner', false, [unowned], ['stored'], [0, ...unowned.partitions]],
-  ['a member of 0.6.0 flushes its records', false, [older], ['stored'], undefined],
-  [
-    'a member of 0.6.0 fails to flush',
-    false,
-    [older, { ...older, writeError: 'full' }],
-    ['a', 'b'],
-    undefined,
-  ],
   ['a member cannot evaluate the query', false, [tooOld], ['stored'], [0]],
   ['a member does not answer', false, [silent], ['stored'], [0]],
   ['a member does not answer and its own write is delayed', true, [silent], ['stored'], []],

@@ -1,7 +1,6 @@
 // Reads node records from the store, and asks their owners to confirm that those records are current.
 
 import { sleep } from '../../../../shared/async/clock.ts';
-import { withWritesOfOlderMembers } from './compat/unreported-writes.ts';
 import {
   type Coverage,
   coverageOf,
@@ -10,7 +9,7 @@ import {
   retries,
   type SurveyPeers,
 } from './coverage.ts';
-import { type OwnNodesOptions, type Query, surveyWrites } from './own-nodes.ts';
+import { type OwnNodesOptions, surveyWrites } from './own-nodes.ts';
 
 export interface StoreReaderOptions extends Pick<OwnNodesOptions, 'records' | 'clock'> {
   readonly surveyPeers?: SurveyPeers | undefined;
@@ -68,9 +67,8 @@ export class StoreReader {
   }
 
   async #surveyPeerWrites(): ReturnType<SurveyPeers> {
-    const ask = async (query: Omit<Query, 'selection'>): ReturnType<SurveyPeers> =>
-      (await this.#options.surveyPeers?.({ selection: {}, ...query }, peerTimeoutMs.partial)) ?? [];
     // A query with no conditions only asks each member about its writes.
-    return await withWritesOfOlderMembers(await ask({ conditions: [] }), () => ask({ flush: true }));
+    const query = { selection: {}, conditions: [] };
+    return (await this.#options.surveyPeers?.(query, peerTimeoutMs.partial)) ?? [];
   }
 }

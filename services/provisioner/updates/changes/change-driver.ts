@@ -157,7 +157,7 @@ export class ChangeDriver {
     const { machines } = change;
     const failed = rollout === undefined ? [] : await this.#context.results.failedIn([rollout]);
     const result = failed.length > 0 ? 'FAILED' : ownResult(change, rollout);
-    // Without a rollout, released commands exit with 1 only if `stop` is set.
+    // Without a rollout, the command exits with 1 only if `stop` is set.
     const stop =
       rollout === undefined && machines?.failed
         ? { reason: 'FIRST_CONFIGURATION_FAILED', message: failureText(machines) }

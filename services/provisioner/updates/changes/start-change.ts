@@ -98,11 +98,11 @@ async function planEffects(
   signal: AbortSignal,
 ): Promise<Effects> {
   const scope = new Scope({ ...given, reviewed: undefined }, nodes, candidate.data);
-  const { filter, skipped, withdrawn } = given;
+  const { filter, withdrawn } = given;
   const reviewed = withdrawn === undefined ? given.reviewed : undefined;
-  // A member of 0.6.0 that takes the change over knows only the filter or the names.
-  const hasLists = filter.identities !== undefined || Boolean(skipped?.size);
-  const needsNames = reviewed === undefined && (hasLists || needsDiagnosis(filter));
+  // The filter's identities can exceed the size limit of a stored change, and the publication can alter a node's findings.
+  const cannotStoreFilter = filter.identities !== undefined || needsDiagnosis(filter);
+  const needsNames = reviewed === undefined && cannotStoreFilter;
   if (!publishes && !needsNames) return { reviewed, broken: [], admitted: new Map() };
 
   const at = rolloutSite.clock.now();

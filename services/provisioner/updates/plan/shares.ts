@@ -34,7 +34,7 @@ export interface Share {
 export interface PlanPeers {
   /** Returns undefined unless another live member owns the node. */
   ownerOf(identity: Identity): string | undefined;
-  /** Returns undefined if the member is too old, fails or is slow. Never rejects. */
+  /** Returns undefined if the member cannot evaluate the request, fails or is slow. Never rejects. */
   plan(owner: string, request: ShareRequest, signal: AbortSignal): Promise<Share | undefined>;
 }
 

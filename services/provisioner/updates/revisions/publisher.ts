@@ -94,7 +94,7 @@ export class Publisher {
     ]);
     const { candidate } = loaded;
     const { id } = candidate;
-    // An older member may lack a feature that the files use, and would then have no profiles at all.
+    // A member of another release may lack a feature that the files use, and would then have no profiles at all.
     if (unconfirmed.length > 0) {
       this.#candidates.delete(id);
       const message = `cannot publish: these members run another release and did not load the files, so upgrade them first: ${unconfirmed.join(', ')}`;

@@ -56,13 +56,6 @@ describe('a failed profile', () => {
     });
   });
 
-  it('advises the revision while a member is too old for an undo', async () => {
-    const { state, read } = await failedUpdate();
-    state.servedBy = 'web';
-    state.undo = { change: undefined, revision: 'r0', declined: undefined };
-    expect((await read())?.advice).toContain('"slipway apply --revision r0"');
-  });
-
   it('gives the reason for a declined undo, and no command if no revision has worked', async () => {
     const { state, read } = await failedUpdate();
     state.servedBy = 'web';

@@ -3,7 +3,6 @@
 
 import { LRUCache } from 'lru-cache';
 import { shortChange } from '../../../../shared/model/change-id.ts';
-import { shortRevision } from '../../../../shared/model/profiles-revision.ts';
 import type { ContentFailure } from '../../model/content-failure.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 import { isStillMissed } from '../../monitoring/diagnosis/updates.ts';
@@ -13,8 +12,7 @@ import { hasEditedNextNode } from './planned.ts';
 import { absentPositions, isActive, type Rollout, untouchedCount, untouchedPositions } from './rollout.ts';
 
 export interface RolloutUndo {
-  /** Undefined while a member is too old for an undo. */
-  readonly change: string | undefined;
+  readonly change: string;
   /** The revision to go back to, if there is one. */
   readonly revision: string | undefined;
   /** Another node on which that revision has failed. */
@@ -176,14 +174,10 @@ function adviceFor(rollout: Omit<ListedRollout, 'advice'>): string | undefined {
   return `To continue, ${resume}. ${abandon}`;
 }
 
-function undoAdvice({ undoChange, undoRevision, undoFailedOn }: RolloutFailure): string {
-  if (undoRevision === undefined) return 'Fix or revert the profile or its secrets';
-  const flag =
-    undoChange === undefined
-      ? `--revision ${shortRevision(undoRevision)}`
-      : `--undo ${shortChange(undoChange)}`;
+function undoAdvice({ undoChange, undoFailedOn }: RolloutFailure): string {
+  if (undoChange === undefined) return 'Fix or revert the profile or its secrets';
   const caution = undoFailedOn === undefined ? '' : ` (the earlier revision has failed on ${undoFailedOn})`;
-  return `Undo the change with "slipway apply ${flag}"${caution}, fix the profile`;
+  return `Undo the change with "slipway apply --undo ${shortChange(undoChange)}"${caution}, fix the profile`;
 }
 
 function sample<T>(items: readonly T[]): T[] {

@@ -125,7 +125,7 @@ export class Driver {
     let rollout = before;
     await this.#lookahead.refresh(rollout);
     for (;;) {
-      const absent = await this.#lookahead.takeAbsent(rollout, entriesPerPage);
+      const absent = this.#lookahead.takeAbsent(rollout, entriesPerPage);
       if (absent.length === 0) break;
       rollout = await this.#save((it) =>
         absent.reduce((next, node) => withAbsent(next, node, node.message), it),

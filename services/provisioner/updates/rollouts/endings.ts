@@ -41,8 +41,7 @@ export function classifyRefusal(
 export function endingOf(result: NodeResult): Ending {
   const { reason, message } = result;
   switch (findCause(reason)?.rollout) {
-    // The next probe shows whether the node is absent. Discovery ends a dead stream 15 s after the first attempt,
-    // and one of release 0.6.0 within three heartbeat intervals.
+    // The next probe shows whether the node is absent. Discovery ends a dead stream 15 s after the first attempt.
     case 'RETRY':
       return { kind: 'RESULT', result, retryDelaysMs: [2_000, 60_000] };
     case 'RETRY_THEN_STOP':

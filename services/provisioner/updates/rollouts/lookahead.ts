@@ -100,20 +100,15 @@ export class Lookahead {
     return { ready, others: this.#candidates.slice(0, minLookahead) };
   }
 
-  /** Removes and returns up to `limit` nodes that are not worth waiting for. @throws the store's error */
-  async takeAbsent(
-    { waitMs }: Rollout,
-    limit: number,
-  ): Promise<(SelectedNode & { readonly message: string })[]> {
+  /** Removes and returns up to `limit` nodes that are not worth waiting for. */
+  takeAbsent({ waitMs }: Rollout, limit: number): (SelectedNode & { readonly message: string })[] {
     const isAbsent = ({ state, since, probedAt, missingSince }: Candidate) => {
       if (state === 'NEW' || state === 'CONNECTED') return false;
       if (state === 'OVERDUE' && probedAt - since >= overdueMs) return true;
       // While the rollout has other work, waiting for this node's check-in costs nothing.
       return probedAt - Math.max(missingSince, this.#activeAt) >= waitMs;
     };
-    const late = this.#candidates.filter(isAbsent).slice(0, limit);
-    await this.#findWaiting(late.filter(({ state }) => state === 'EXPECTED'));
-    const absent = late.filter(isAbsent);
+    const absent = this.#candidates.filter(isAbsent).slice(0, limit);
     this.#remove(absent);
     return absent.map(({ position, identity, state, record }) => {
       if (state === 'BOOTING') {
@@ -190,19 +185,6 @@ export class Lookahead {
     for (const candidate of taken) {
       index = this.#candidates.indexOf(candidate, index);
       this.#candidates.splice(index, 1);
-    }
-  }
-
-  /** A discovery of release 0.4.0 does not report its waiting nodes, but their records show that they check in. */
-  async #findWaiting(expected: readonly Candidate[]): Promise<void> {
-    if (!this.#site.presence.haveAllAnswered) return;
-    const before = expected.map(({ record }) => record?.checkIn?.at ?? 0);
-    await this.#readRecords(expected);
-    for (const [index, candidate] of expected.entries()) {
-      const { record, isDialled } = candidate;
-      if (isDialled || isActivating(record) || (record?.checkIn?.at ?? 0) <= (before[index] ?? 0)) continue;
-      candidate.isWaiting = true;
-      this.#activeAt = this.#site.clock.monotonic();
     }
   }
 

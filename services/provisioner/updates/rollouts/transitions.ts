@@ -137,7 +137,7 @@ export function failureStop(rollout: Rollout): Stop | undefined {
   return failures < maxFailures ? undefined : { reason: 'MAX_FAILURES', message };
 }
 
-/** Marks an untouched node as absent. Older releases and clients know it as unfinished. */
+/** Marks an untouched node as absent, which counts as unfinished. */
 export function withAbsent(rollout: Rollout, node: SelectedNode, message: string): Rollout {
   const marked = withAbsentBit(withoutUntouched(rollout, [node]), node.position, true);
   return withResult(marked, node, { result: 'UNFINISHED', reason: 'ABSENT', message });

@@ -28,7 +28,7 @@ export interface ApplyOptions extends Partial<ChangeOptions> {
   readonly allowBreaking?: boolean;
   /** Runs while the admin reads the review. */
   readonly afterReview?: (() => unknown) | undefined;
-  /** Acts like the command of 0.6.0, which does not send the reviewed nodes. */
+  /** Acts like a caller that does not send the reviewed nodes. */
   readonly omitsReview?: boolean;
   /** Sends the same ID again if the process is killed before it answers. */
   readonly repeats?: boolean;

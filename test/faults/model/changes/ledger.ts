@@ -16,7 +16,7 @@ export interface Review {
   readonly admitted: readonly string[];
   /** The nodes whose disks had the revision's content at that time. */
   readonly upToDate: readonly string[];
-  /** False if the admin's command is too old to send the review with the change. */
+  /** False if the admin's program does not send the review with the change. */
   readonly isSent: boolean;
 }
 

@@ -11,7 +11,7 @@ import { type Activity, withActivity } from '../record-activity.ts';
 /** The JSON of one line. The first line is `{format}`, and journal-file.ts adds each line's checksum. */
 export type Entry =
   | { readonly format: number }
-  // Older releases take this for the format line, and skip it.
+  // A reader that does not know `activity` takes this for the format line, and skips it.
   | { readonly format: number; readonly activity: readonly (readonly [Identity, Activity])[] }
   | { readonly record: NodeRecord }
   | { readonly deleted: Identity }
