@@ -12,7 +12,6 @@ import { SharedEventLog } from '../state/events/log/shared-event-log.ts';
 import { SilentMemberGaps } from '../state/events/log/shared-gaps.ts';
 import type { DatabaseHealth } from '../state/store/database-health.ts';
 import type { KeyedStore } from '../state/store/keyed-store.ts';
-import { olderRolloutConverter } from '../state/store/local/compat/older-rollouts.ts';
 import { copyIdOf } from '../state/store/local/copy-id.ts';
 import { HighWaterMarkWriter, readHighWaterMark } from '../state/store/local/high-water-mark.ts';
 import { hasKeyedJournal, openKeyedJournal } from '../state/store/local/keyed-journal.ts';
@@ -22,6 +21,7 @@ import { PauseFile } from '../state/store/local/pause-file.ts';
 import { PauseMemo } from '../state/store/local/pause-memo.ts';
 import { openRecordJournal } from '../state/store/local/record-journal.ts';
 import { markAsRun } from '../state/store/local/run-marker.ts';
+import { storeIdConverter } from '../state/store/local/timestamped-store-ids.ts';
 import { WebhookFile } from '../state/store/local/webhook-file.ts';
 import type { NodeRecordStore } from '../state/store/node-record-store.ts';
 import type { OwnershipStore } from '../state/store/ownership-store.ts';
@@ -85,7 +85,7 @@ async function openEmbedded(config: StoreConfig, context: StoreContext): Promise
   onFailure.defer(() => store.close());
   const [records, keyed] = await Promise.all([
     openRecordJournal(dataDir, log),
-    openKeyedJournal(dataDir, log, olderRolloutConverter(dataDir, store.logId)),
+    openKeyedJournal(dataDir, log, storeIdConverter(dataDir, store.logId)),
   ]);
   onFailure.move();
   const events = new EventLog({ store, ...eventLogOptions(config, context) });

@@ -22,7 +22,7 @@ import { callHomePort } from '../../../../shared/model/route.ts';
 import { parseHostPort, parseIp } from '../../../../shared/net/addresses.ts';
 import { clip, quote } from '../../../../shared/text.ts';
 import { parseFingerprint } from '../../../../shared/trust/node-key.ts';
-import { activationCauseOf } from '../../model/compat/older-causes.ts';
+import { activationCauseOf } from '../../model/message-causes.ts';
 import type { NodeEvent, SightedNode, Sighting } from '../../model/node-event.ts';
 
 /** A discovery event failed validation. The message describes the problem. */
@@ -84,7 +84,7 @@ function activationFailureOf({ node }: WireEvent): Pick<Sighting, 'activationFai
   const cause = failure.rollbackFailed
     ? 'ROLLBACK_FAILED'
     : activationCauseOf(failure.message, failure.cause);
-  // An older command reads the cause from the message, which another implementation of the agent may word differently.
+  // A stored record's cause is read from its message, which another implementation of the agent may word differently.
   const needsPrefix = cause === 'ROLLBACK_FAILED' && activationCauseOf(failure.message) !== cause;
   const message = needsPrefix ? rollbackFailedPrefix + failure.message : failure.message;
   const masked = failure.secretsMasked && { secretsMasked: true };

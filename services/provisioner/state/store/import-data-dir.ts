@@ -2,10 +2,10 @@
 
 import { StartError } from '../../../../shared/process/start-error.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
-import { olderRolloutConverter } from './local/compat/older-rollouts.ts';
 import { type OpenOptions, openExistingStore } from './local/open.ts';
 import { PauseFile } from './local/pause-file.ts';
 import { type Journals, withJournals } from './local/scan-journals.ts';
+import { storeIdConverter } from './local/timestamped-store-ids.ts';
 import { WebhookFile } from './local/webhook-file.ts';
 import { type LogStore, readBatches } from './log-store.ts';
 import { DatabaseError } from './postgres/database.ts';
@@ -75,7 +75,7 @@ async function* batchesOf(
     for (const { item } of events) if (item.kind === 'EVENT') bytes += item.bytes.length;
     report(bytes);
   }
-  const convert = olderRolloutConverter(dataDir, log.logId);
+  const convert = storeIdConverter(dataDir, log.logId);
   for await (const { rows = [], ...rest } of journals.read(
     progress.step('Importing the entries and records'),
   ))

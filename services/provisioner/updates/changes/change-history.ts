@@ -6,8 +6,8 @@ import { ControlError } from '../../model/control-error.ts';
 import { changeIdOf, type History, type Publication } from '../revisions/revision-store.ts';
 import { isActive, type Rollout } from '../rollouts/rollout.ts';
 import { type Change, type ChangeResult, excerptOf } from './change.ts';
-import { inferPublication } from './compat/older-links.ts';
 import type { ChangeContext } from './context.ts';
+import { inferPublication } from './infer-publication.ts';
 
 type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'>;
 

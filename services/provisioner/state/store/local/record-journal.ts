@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Identity } from '../../../../../shared/model/identity.ts';
 import type { Logger } from '../../../../../shared/telemetry/logger.ts';
-import { addCauses } from '../../../model/compat/older-causes.ts';
+import { addCauses } from '../../../model/message-causes.ts';
 import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.ts';
 import { type Activity, activityOf } from '../record-activity.ts';
 import { JournalFile } from './journal-file.ts';

@@ -1,9 +1,9 @@
 // Reads node records from their rows in PostgreSQL.
 
-import { addCauses } from '../../../model/compat/older-causes.ts';
+import { addCauses } from '../../../model/message-causes.ts';
 import type { NodeRecord } from '../../../model/node-record.ts';
 import { type Activity, withActivity } from '../record-activity.ts';
-import { stateColumn, withExactValues } from './compat/substituted-values.ts';
+import { stateColumn, withExactValues } from './substituted-values.ts';
 
 /**
  * Returns the SQL expression for a time in a row's record. Parsing 500,000 records would exceed the statement timeout,

@@ -2,8 +2,8 @@
 // no migration, so that releases without them can share the schema.
 
 import { alterBusyTables } from './busy-tables.ts';
-import { stateColumn } from './compat/substituted-values.ts';
 import type { Queryable } from './database.ts';
+import { stateColumn } from './substituted-values.ts';
 
 /** Writers share this advisory lock. A batch of the backfill takes it alone, and so cannot copy a row that is changing. */
 const backfillLock = "hashtext('slipway node_columns'), hashtext(current_schema())";

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { isUpdateById } from './older-update-by-id.ts';
+import { isNamedByDefault } from './named-default.ts';
 
 const byId = { operation: 'UPDATE', identities: ['a'], fingerprints: ['f'], force: false, followFacts: true };
 
@@ -11,5 +11,5 @@ test.each([
   ['several nodes', { identities: ['a', 'b'] }, false],
   ['a reprovisioning', { operation: 'REPROVISION', fingerprints: [] }, false],
 ])('%s names its node: %j, %s', (_, request, expected) => {
-  expect(isUpdateById({ ...byId, ...request })).toBe(expected);
+  expect(isNamedByDefault({ ...byId, ...request })).toBe(expected);
 });

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { type Identity, newBootId, newRunId } from '../../../../../../shared/model/identity.ts';
-import type { NodeRecord } from '../../../../model/node-record.ts';
-import { parseRow } from '../record-format.ts';
+import { type Identity, newBootId, newRunId } from '../../../../../shared/model/identity.ts';
+import type { NodeRecord } from '../../../model/node-record.ts';
+import { parseRow } from './record-format.ts';
 
 const run = { runId: newRunId(), bootId: newBootId(), fence: '1', startedAt: 1 };
 const parseStored = (stored: object) => parseRow({ record: JSON.stringify(stored), activity: null });

@@ -1,22 +1,22 @@
 import { expect, it } from 'vitest';
-import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
-import { cutOffPrefix, upgradeFailedPrefix } from '../../../../shared/model/activation-failure.ts';
-import { fallbackMessage } from '../../../../shared/model/agent-upgrade.ts';
-import { newRunId } from '../../../../shared/model/identity.ts';
-import { silentLogger } from '../../../../shared/telemetry/logger.ts';
-import { quietSite } from '../../../../test/support/diagnosis.ts';
-import { run } from '../../../../test/support/harnesses/waits-harness.ts';
-import { nodeRecord } from '../../../../test/support/node-records.ts';
-import { temporaryDirectory } from '../../../../test/support/temporary-directory.ts';
-import { diagnose } from '../../monitoring/diagnosis/diagnose.ts';
-import { configuredElsewhere } from '../../state/records/record-change.ts';
-import { createRecordJournal, openRecordJournal } from '../../state/store/local/record-journal.ts';
-import { parseRow } from '../../state/store/postgres/record-format.ts';
-import { downloadDeferral } from '../agent-upgrade.ts';
-import { issuerUnavailable } from '../join.ts';
-import type { NodeRecord } from '../node-record.ts';
-import { allPartitions } from '../partition.ts';
-import { activationCauseOf } from './older-causes.ts';
+import { noRevisionMessage } from '../../../shared/grpc/obstacle.ts';
+import { cutOffPrefix, upgradeFailedPrefix } from '../../../shared/model/activation-failure.ts';
+import { fallbackMessage } from '../../../shared/model/agent-upgrade.ts';
+import { newRunId } from '../../../shared/model/identity.ts';
+import { silentLogger } from '../../../shared/telemetry/logger.ts';
+import { quietSite } from '../../../test/support/diagnosis.ts';
+import { run } from '../../../test/support/harnesses/waits-harness.ts';
+import { nodeRecord } from '../../../test/support/node-records.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { diagnose } from '../monitoring/diagnosis/diagnose.ts';
+import { configuredElsewhere } from '../state/records/record-change.ts';
+import { createRecordJournal, openRecordJournal } from '../state/store/local/record-journal.ts';
+import { parseRow } from '../state/store/postgres/record-format.ts';
+import { downloadDeferral } from './agent-upgrade.ts';
+import { issuerUnavailable } from './join.ts';
+import { activationCauseOf } from './message-causes.ts';
+import type { NodeRecord } from './node-record.ts';
+import { allPartitions } from './partition.ts';
 
 /** Reads a record from both stores. */
 async function stored(over: Partial<NodeRecord>): Promise<NodeRecord> {
@@ -31,7 +31,7 @@ async function stored(over: Partial<NodeRecord>): Promise<NodeRecord> {
   return fromDatabase;
 }
 
-// These use the current writers, because older members must still recognise their sentences.
+// These use the current writers, whose sentences are those of the stored records.
 it.each([
   ['rollback failed: the rollback hook exited with code 1', 'ROLLBACK_FAILED'],
   ['rollback incomplete: /etc/a\ncannot upgrade the agent', 'ROLLBACK_FAILED'],

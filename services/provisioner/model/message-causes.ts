@@ -1,15 +1,15 @@
-// Recovers the causes that releases before 0.6.0 gave only in their messages, when their agents' reports, their events and
-// their records enter. Remove it when those agents are unsupported, and a migration has rewritten the records.
+// Reads a failure's cause from its message. The events and node records that releases before 0.6.0 stored have no other
+// cause, and an agent's report may omit it.
 
 import {
   type ActivationCause,
   activationCauses,
   rollbackFailedPrefix,
   rollbackIncompletePrefix,
-} from '../../../../shared/model/activation-failure.ts';
-import type { StepName } from '../event.ts';
-import type { NodeRecord, RecordedRun, RecordedUpdate } from '../node-record.ts';
-import type { DeferralCause } from '../outcome.ts';
+} from '../../../shared/model/activation-failure.ts';
+import type { StepName } from './event.ts';
+import type { NodeRecord, RecordedRun, RecordedUpdate } from './node-record.ts';
+import type { DeferralCause } from './outcome.ts';
 
 const activationPatterns: readonly (readonly [RegExp, ActivationCause])[] = [
   [new RegExp(`^(?:${rollbackFailedPrefix}|${rollbackIncompletePrefix})`), 'ROLLBACK_FAILED'],
@@ -66,7 +66,7 @@ function addFailureCause(failure: Pick<RecordedUpdate, 'reason' | 'message' | 'f
     set(failure, 'failureCause', activationCauseOf(failure.message, failure.failureCause));
 }
 
-/** An older member replaces a record's reason and message, but keeps the cause of the failure before. */
+/** A record that a member before 0.6.0 has rewritten can have a new reason and message, but the previous failure's cause. */
 function recordCauseOf({ reason, message, cause, run, previousRun }: NodeRecord): string | undefined {
   if (reason === 'ACTIVATION_FAILED')
     return activationCauseOf(message, (previousRun ?? run)?.activationCause);

@@ -1,8 +1,8 @@
-// Adds the links that the changes and rollouts of 0.6.0 lack, or that a member of 0.6.0 has erased. It infers them from the
-// times. Remove it when stores of that release need no longer open.
+// Infers the publication of a stored change or rollout from the times. The entries that 0.6.0 has written or rewritten lack
+// that link.
 
-import { withoutSecrets } from '../../../../../shared/model/profiles-revision.ts';
-import { changeIdOf, type Publication } from '../../revisions/revision-store.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
+import { changeIdOf, type Publication } from '../revisions/revision-store.ts';
 
 /**
  * Returns the ID of the change whose publication was current when a change or a rollout of this revision started.

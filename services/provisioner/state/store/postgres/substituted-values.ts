@@ -1,9 +1,9 @@
 // Reads the node records that releases 0.3.0 to 0.6.0 wrote. They stored a state, an outcome or a step that 0.2.0 did not
-// know as the nearest one that it did. Remove it when a migration has rewritten those rows.
+// know as the nearest one that it did.
 
-import type { StepName } from '../../../../model/event.ts';
-import type { NodeRecord, RecordedRun } from '../../../../model/node-record.ts';
-import { refusalReason } from '../../../../model/outcome.ts';
+import type { StepName } from '../../../model/event.ts';
+import type { NodeRecord, RecordedRun } from '../../../model/node-record.ts';
+import { refusalReason } from '../../../model/outcome.ts';
 
 /** The SQL expression for a row's real state. */
 export const stateColumn = `(case when state = 'DEFERRED' and reason = '${refusalReason}' then 'REFUSED' else state end)`;

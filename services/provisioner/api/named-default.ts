@@ -1,7 +1,6 @@
-// Recognises `slipway update NAME` from callers of 0.6.0 or older, which do not set `named`. Remove it when the services stop
-// supporting those callers.
+// Decides whether a StartRollout request that does not set `named` counts as naming its node. See rollouts.proto.
 
-interface OlderRequest {
+interface StartRequest {
   readonly operation: string;
   readonly identities: readonly string[];
   readonly fingerprints: readonly string[];
@@ -10,13 +9,13 @@ interface OlderRequest {
 }
 
 /** A forced update does not count, because its request is the same if a filter has matched one node. */
-export function isUpdateById({
+export function isNamedByDefault({
   operation,
   identities,
   fingerprints,
   force,
   followFacts,
-}: OlderRequest): boolean {
+}: StartRequest): boolean {
   if (operation !== 'UPDATE' || identities.length > 1 || force) return false;
   return followFacts === true || fingerprints.length === 0;
 }
