@@ -5,7 +5,8 @@ import { PresenceProbe } from './presence.ts';
 
 test('expects a node while an instance is silent or has just left, unless the node has been away for hours', async () => {
   const clock = new FakeClock();
-  const none = { connected: [], expected: [] };
+  const capacity = { address: 'd', callInStreams: 10, checkInIntervalMs: 60_000, nodes: 0, maxNodes: 10 };
+  const none = { connected: [], expected: [], waiting: [], capacity };
   let answers: (typeof none | undefined)[] = [];
   const probe = new PresenceProbe({
     tunnels: { callIn: async () => answers },
