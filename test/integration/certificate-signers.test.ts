@@ -223,7 +223,7 @@ test("identifies Vault's root or intermediate as the agent does, also after a ro
     const { issuer, issue } = await open({
       vault: { url, mount, role: 'nodes', token_file: fileWith('root'), ca_file },
     });
-    const current = async () => (await issuer.authorities(0)).TLS_CERTIFICATE;
+    const current = async () => (await issuer.authorities({ maxAgeMs: 0 })).TLS_CERTIFICATE;
     const expectNewAuthority = async () => {
       // The issuer returns its previous answer if Vault is slow.
       await expect.poll(current).not.toBeOneOf([undefined, ...seen]);

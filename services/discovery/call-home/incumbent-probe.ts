@@ -43,8 +43,10 @@ async function probe(
       if (caller.reports > reports || stream?.hasEchoed(heartbeat)) {
         return { kind: 'ANSWERED', ...boot, provisioning: !caller.stopping, version: '' };
       }
-      if (hasSuccessor && caller.stream === undefined) break;
-      if (clock.monotonic() >= (caller.stream === undefined ? caller.dueAt : echoDueAt)) break;
+      const hasStream = caller.stream !== undefined;
+      if (hasSuccessor && !hasStream) break;
+      const deadline = hasStream ? echoDueAt : caller.dueAt;
+      if (clock.monotonic() >= deadline) break;
       await sleep(clock, pollMs, signal);
     }
   }

@@ -46,7 +46,7 @@ export interface AuthorityServiceOptions {
 export function authorityService(options: AuthorityServiceOptions): ServedService {
   const { sources, approval, peers, log } = options;
   const compare = async () => peers.describeDifferences(Object.keys(await caSettings(sources)));
-  const loadedDigests = () => sources.enrolment.issuer?.authorities(Number.POSITIVE_INFINITY);
+  const loadedDigests = () => sources.enrolment.issuer?.authorities({ maxAgeMs: Number.POSITIVE_INFINITY });
   const storeFailed = unavailable('STORE_UNAVAILABLE', 'cannot access the approval of the CAs');
   const implementation: AuthorityServiceServer = {
     getAuthorities: unary(log, async ({ omitNode, compareMembers }: GetAuthoritiesRequest) => {

@@ -85,11 +85,11 @@ export class CertificateIssuer {
   /** Reads the authorities now instead of at the next poll. Never rejects. */
   async reload(): Promise<void> {
     await Promise.all((this.#options.files ?? []).map((each) => each.refresh()));
-    await this.authorities(0);
+    await this.authorities({ maxAgeMs: 0 });
   }
 
   /** Identifies the CAs that would sign now. A remote signer's answer can be `maxAgeMs` old. Never rejects. */
-  async authorities(maxAgeMs = 5_000): Promise<Authorities> {
+  async authorities({ maxAgeMs = 5_000 }: { readonly maxAgeMs?: number } = {}): Promise<Authorities> {
     const { sshAuthority } = this.#options;
     return {
       TLS_CERTIFICATE: await this.#tlsAuthority?.get(maxAgeMs),

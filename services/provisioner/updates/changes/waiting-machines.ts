@@ -108,12 +108,14 @@ export function failureText({ failed, failures }: Machines): string {
 
 function addFailure(machines: Machines, record: NodeRecord, earlier: string): void {
   const { identity, reason, message, profile } = record;
-  const position = earlier === '' ? machines.failed - machines.repeated : machines.failed;
+  const wasFailingBefore = earlier !== '';
+  const newFailures = machines.failed - machines.repeated;
+  const position = wasFailingBefore ? machines.failed : newFailures;
   machines.failures = machines.failures
     .toSpliced(position, 0, { identity, reason, message, profile })
     .slice(0, maxListedFailures);
   machines.failed += 1;
-  if (earlier !== '') machines.repeated += 1;
+  if (wasFailingBefore) machines.repeated += 1;
 }
 
 /** @param since when every member had the revision */

@@ -51,7 +51,7 @@ export class BasisSource {
   async current(): Promise<Basis> {
     const { settings, profiles, issuer, deliveries, bindingOf, logId } = this.#options;
     const key = await deliveries.key();
-    const authorities = (await issuer?.authorities(authorityTtlMs)) ?? {};
+    const authorities = (await issuer?.authorities({ maxAgeMs: authorityTtlMs })) ?? {};
     const digest = hash('sha256', JSON.stringify([key.reveal(), logId(), authorities, settings()]));
     const site = { digest, set: profiles?.current, authorities, serviceHosts: issuer?.serviceHosts() ?? [] };
     if (this.#last === undefined || !isSame(this.#last.site, site)) this.#last = new Basis(site, bindingOf);

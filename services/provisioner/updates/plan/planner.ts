@@ -2,22 +2,20 @@
 
 import { setImmediate } from 'node:timers/promises';
 import { type Clock, raceAbort } from '../../../../shared/async/clock.ts';
-import { provesFailure } from '../../../../shared/model/causes.ts';
 import {
   maxReloadWaitMs,
   type ProfileSource,
   type ProfilesStatus,
 } from '../../content/profiles/profile-source.ts';
 import type { NodeKeysMode } from '../../model/binding.ts';
-import { isUpToDate, type NodeRecord, type RecordOf } from '../../model/node-record.ts';
+import type { NodeRecord, RecordOf } from '../../model/node-record.ts';
 import type { NodeSelection } from '../../model/node-selection.ts';
-import { isNotSeenSinceRestore } from '../../model/restored.ts';
-import { hasServiceFinding } from '../../model/service-problems.ts';
 import type { SiteWatch } from '../../monitoring/diagnosis/site-watch.ts';
 import type { Completeness, NodeSelector } from '../../monitoring/selection/selector.ts';
 import type { Basis, BasisSource } from './basis.ts';
+import { changeEntryOf } from './change-entry.ts';
 import { Evaluator, type EvaluatorOptions, type PlanEvaluation } from './evaluator.ts';
-import { type FirstConfigurationOptions, planFirstConfiguration, stageOf } from './first-configuration.ts';
+import { type FirstConfigurationOptions, planFirstConfiguration } from './first-configuration.ts';
 import {
   maxPageBytes,
   type PlanFlags,
@@ -27,15 +25,7 @@ import {
   type ShareRequest,
   sizeOf,
 } from './shares.ts';
-import {
-  briefPlanOf,
-  type NodePlan,
-  nodePlanOf,
-  type PlanContext,
-  storedVerdict,
-  unknown,
-  type Verdict,
-} from './verdict.ts';
+import { type NodePlan, nodePlanOf, storedVerdict, unknown, type Verdict } from './verdict.ts';
 
 /** A revision that is not in use. */
 export interface PlannedCandidate {
@@ -222,11 +212,10 @@ export class Planner {
     signal: AbortSignal,
     pageTimeout: AbortSignal = new AbortController().signal,
   ): Promise<Share> {
-    const { config, trust, site, clock } = this.#options;
+    const { config, trust, site, profiles, candidate, siteHelper, clock } = this.#options;
     const authorities = (await trust.enrolment.issuer?.authorities()) ?? {};
     const diagnose = await site.current();
     const updatesEnabled = config.node_keys !== 'off';
-    const context = { diagnose, authorities, force, updatesEnabled };
     const evaluation: PlanEvaluation = {
       authorities,
       allowRemoval,
@@ -236,6 +225,17 @@ export class Planner {
     const mayReuseAssessments = reuseAssessments && !force;
     const basis = mayReuseAssessments ? await this.#options.basis?.current() : undefined;
     const restoredLogId = change && (await this.#options.restoredLogId?.());
+    const context = {
+      diagnose,
+      authorities,
+      force,
+      updatesEnabled,
+      restoredLogId,
+      detail: change,
+      isCandidate: candidate !== undefined,
+      hasHelper: siteHelper !== undefined,
+    };
+    const planOf = change ? changeEntryOf : nodePlanOf;
     const endsAt = clock.monotonic() + Math.min(maxShareMs, timeoutMs * timeoutFractions.share);
 
     const nodes: NodePlan[] = [];
@@ -250,10 +250,8 @@ export class Planner {
       if (wouldMixRevisions) break;
       revision = this.#revision;
 
-      const planContext = { ...context, now: clock.now() };
-      const plan = change
-        ? this.#changeEntry(record, verdict, { ...planContext, restoredLogId }, change)
-        : nodePlanOf(record, verdict, planContext);
+      const loadedAt = profiles?.status.loadedAt ?? 0;
+      const plan = planOf(record, verdict, { ...context, revision, loadedAt, now: clock.now() });
       nodes.push(plan);
       bytes += sizeOf(plan);
       if (pageTimeout.aborted) break;
@@ -261,49 +259,6 @@ export class Planner {
       if (clock.monotonic() >= endsAt) break;
     }
     return { nodes, revision };
-  }
-
-  #changeEntry(
-    record: NodeRecord,
-    verdict: Verdict,
-    context: PlanContext & { readonly restoredLogId: string | undefined },
-    detail: PlanFlags['change'],
-  ): NodePlan {
-    const { state, update, assessment, installation } = record;
-    if (state !== 'CONFIRMED') {
-      const { profiles, candidate } = this.#options;
-      const stage = stageOf(record, verdict, profiles?.status.loadedAt ?? 0, context.now);
-      // The revision in use has already admitted every machine that it can.
-      const plan = briefPlanOf(record, verdict, stage === 'ADMITTED' && !candidate ? 'UNCONFIRMED' : stage);
-      return provesFailure(record.reason, record.cause) ? { ...plan, earlierFailure: record.reason } : plan;
-    }
-    const needsAttention = Boolean(installation?.modifiedCount) || hasServiceFinding(record);
-    if (this.#staysWithHelper(record, verdict))
-      return hasServiceFinding(record)
-        ? { ...nodePlanOf(record, verdict, context), leftOutReason: 'HELPER' }
-        : briefPlanOf(record, verdict, 'HELPER');
-    // A pending update can already hold the content of another revision.
-    const mayChange = update?.state === 'PENDING' && update.revision !== this.#revision;
-    if (verdict.result === 'UNCHANGED' && mayChange)
-      return nodePlanOf(record, { ...verdict, ...unknown('NODE_BUSY') }, context);
-    // Only its check-in can show that the node is really unchanged, so the change waits for that.
-    const isAwaited =
-      context.restoredLogId !== undefined && isNotSeenSinceRestore(record, context.restoredLogId);
-    if (verdict.result === 'UNCHANGED' && isAwaited)
-      return { ...nodePlanOf(record, verdict, context), leftOutReason: undefined };
-    const isUnaffected =
-      verdict.result === 'UNCHANGED' && verdict.previousProfile === undefined && isUpToDate(assessment);
-    if (detail === 'BRIEF' && isUnaffected && !verdict.unfrozen && !context.force && !needsAttention)
-      return briefPlanOf(record, { result: 'UNCHANGED' }, 'CURRENT');
-    return nodePlanOf(record, verdict, context);
-  }
-
-  /** No review can show what the helper will send, so a change must not update such a node. */
-  #staysWithHelper({ profile }: NodeRecord, { reason, previousProfile, fingerprint }: Verdict): boolean {
-    if (profile || previousProfile || reason === 'PROFILE_LOST') return false;
-    // Without a stored input, only the record shows the node's source.
-    if (fingerprint === undefined) return this.#options.siteHelper !== undefined;
-    return fingerprint.source === 'helper';
   }
 
   /** Reuses the node's stored assessment if `basis` shows that it is still valid, or else evaluates the node. */

@@ -77,7 +77,7 @@ export class CaApproval {
     const { issuer, readCopies } = this.#options;
     const copies = readCopies?.() ?? [];
     if (copies.length === 0) return;
-    const loaded = await issuer?.authorities(Number.POSITIVE_INFINITY);
+    const loaded = await issuer?.authorities({ maxAgeMs: Number.POSITIVE_INFINITY });
     const inForce = copies.filter((copy) => kindsInForce(copy, loaded).length > 0);
     await this.#entry.update((stored = noApprovals) => {
       const next = inForce.reduce(laterApprovals, stored);
@@ -89,7 +89,7 @@ export class CaApproval {
     const stored = await this.#entry.get();
     if (stored === undefined) return {};
     // Vault's CA is never rotated here, so any earlier answer from it will do.
-    const loaded = await this.#options.issuer?.authorities(Number.POSITIVE_INFINITY);
+    const loaded = await this.#options.issuer?.authorities({ maxAgeMs: Number.POSITIVE_INFINITY });
     return Object.fromEntries(kindsInForce(stored, loaded).map((kind) => [kind, stored[kind]]));
   }
 }

@@ -105,7 +105,7 @@ export class Operator {
   /** Approves a loaded CA, as `slipway ca rotate` does. */
   async approveCa(kind: CaKind, files: CaFiles): Promise<void> {
     const { issuer, caApproval, clock } = this.provisioner;
-    const loaded = await issuer?.authorities(Number.POSITIVE_INFINITY);
+    const loaded = await issuer?.authorities({ maxAgeMs: Number.POSITIVE_INFINITY });
     const authority = loaded?.[kind] ?? '';
     await caApproval.approve({ [kind]: authority }, []);
     await files.saveApproval(kind, authority, clock.now());
