@@ -37,8 +37,8 @@ import { entriesPerPage } from '../updates/rollouts/rollout-store.ts';
 import { type RolloutRequest, Rollouts } from '../updates/rollouts/rollouts.ts';
 import { describeWait } from '../updates/rollouts/waits.ts';
 import { choices, fingerprintArgument, identityArgument, parseRequest } from './arguments.ts';
-import { isUpdateById } from './compat/older-update-by-id.ts';
 import { callerOf, withRpcErrors } from './control-status.ts';
+import { isNamedByDefault } from './named-default.ts';
 import { rolloutFleet } from './rollout-fleet.ts';
 import { served } from './rpcs.ts';
 
@@ -196,7 +196,7 @@ export function rolloutService(
 
 function requestOf({ wait, followFacts, named, ...request }: z.infer<typeof startSchema>): RolloutRequest {
   const fingerprints = followFacts ? request.fingerprints.map(asEstimate) : request.fingerprints;
-  const isNamed = named ?? isUpdateById({ ...request, followFacts });
+  const isNamed = named ?? isNamedByDefault({ ...request, followFacts });
   return { ...request, fingerprints, waitMs: wait, ...(isNamed && { isNamed }) };
 }
 

@@ -74,7 +74,7 @@ export const apiErrors = {
     LOG_REPLACED:
       'The page token belongs to an event log that has been replaced. Start again from the first page',
     SITE_NOT_READY:
-      "A revocation, a join rule or a secret needs the whole site, but a service runs an older release, a live member does not answer, or members' settings differ. A secret is also refused if another member has its name in `secrets_dir`",
+      "A revocation, a join rule or a secret needs the whole site, but a live member does not answer, or members' settings differ. A secret is also refused if another member has its name in `secrets_dir`",
     MEMBERS_DIFFER:
       'Nothing can be published, because a member does not answer, runs an older release or has other settings',
     PROFILES_DIFFER:
