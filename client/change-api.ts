@@ -79,7 +79,7 @@ export class ChangeApi {
   }
 
   /** Makes a call that needs the source's candidate. */
-  async withCandidate<T>(source: ChangeSource, use: () => Promise<T>): Promise<T> {
+  async #withCandidate<T>(source: ChangeSource, use: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await use();
@@ -96,7 +96,7 @@ export class ChangeApi {
     request: Omit<PlanChangeRequest, 'pageToken'>,
   ): AsyncGenerator<PlanChangeResponse> {
     const pages = pagesOf(async (pageToken) => {
-      const page = await this.withCandidate(source, () =>
+      const page = await this.#withCandidate(source, () =>
         this.#call(changes.planChange, { ...request, pageToken }),
       );
       return { page, nextPageToken: page.plan?.nextPageToken ?? '' };
@@ -171,7 +171,7 @@ export class ChangeApi {
     request: ApplyChangeRequest,
     { interrupt }: WaitOptions,
   ): Promise<Change> {
-    const sending = this.withCandidate(source, () => this.#call(changes.applyChange, request));
+    const sending = this.#withCandidate(source, () => this.#call(changes.applyChange, request));
     try {
       const { change = Change.create() } = await (interrupt ? raceAbort(sending, interrupt) : sending);
       return change;

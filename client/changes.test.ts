@@ -144,15 +144,6 @@ test.each([lost, notFound])(
   },
 );
 
-test('says that an older provisioner must be upgraded', async () => {
-  await expect(
-    scripted({ ApplyChange: [refusal('UNIMPLEMENTED')] }).changes.apply(files, {}),
-  ).rejects.toMatchObject({
-    code: 'UNIMPLEMENTED',
-    message: expect.stringContaining('too old'),
-  });
-});
-
 test.each([
   [{ files: 'profiles.yaml' }, {}],
   [{ files: { 'profiles.yaml': 1 } }, {}],

@@ -134,11 +134,7 @@ export class Changes {
   readonly #call: WireCall = async (method, request) => {
     const { shortTimeoutMs, longTimeoutMs } = this.#calls;
     const timeoutMs = lookups.includes(method.path) ? shortTimeoutMs : longTimeoutMs;
-    return await this.#calls.call(method, request, timeoutMs).catch((error: unknown) => {
-      if (!(error instanceof SlipwayError) || error.code !== 'UNIMPLEMENTED') throw error;
-      const message = 'the provisioner is too old to carry out changes; upgrade it, or use "slipway apply"';
-      throw new SlipwayError('UNIMPLEMENTED', message, { cause: error });
-    });
+    return await this.#calls.call(method, request, timeoutMs);
   };
 }
 

@@ -44,7 +44,6 @@ import type { Client, ConnectOptions } from './api.ts';
 import { type AssessmentWait, whenAssessed } from './assessment.ts';
 import { certificateAdvice, isServiceUnverified } from './certificate-failure.ts';
 import { Changes } from './changes.ts';
-import { ignoredFields, ignoredFilter, ignoredOrder } from './compat/ignored-filter.ts';
 import { readableItem, subscribe, wireEventFilter } from './events.ts';
 import { pageSize, pagesOf } from './pages.ts';
 import { readableResponse, wireFilter } from './readable.ts';
@@ -158,16 +157,6 @@ export function connect(options: ConnectOptions = {}): Client {
     toError: (message) => new SlipwayError('UNAVAILABLE', message, { reason: 'ASSESSMENT_STALLED' }),
     clock: systemClock,
   };
-  const filtered = async <Readable extends Pick<ListNodeRecordsResponse, 'appliedFilters'>>(
-    filter: NodeFilter,
-    fetch: () => Promise<Readable>,
-    check = ignoredFilter,
-  ) => {
-    const response = await whenAssessed(fetch, assessment);
-    const problem = check(filter, response);
-    if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
-    return response;
-  };
   const longTimeoutMs = options.timeoutMs ?? defaultTimeoutMs.change;
   const assessed = () => whenAssessed(assessment.poll, assessment);
   const changes = new Changes({
@@ -228,13 +217,9 @@ export function connect(options: ConnectOptions = {}): Client {
       if (typeof descending !== 'boolean') throw new SettingsError('descending must be true or false');
       const request = { pageSize, filter: nodeFilter(filter), order: NodeOrder[order], descending };
       const pages = pagesOf<ListNodeRecordsResponse>((pageToken) =>
-        filtered(request.filter, () => call(fleet.listNodeRecords, { ...request, pageToken })),
+        whenAssessed(() => call(fleet.listNodeRecords, { ...request, pageToken }), assessment),
       );
-      for await (const page of pages) {
-        const problem = ignoredOrder(request, page);
-        if (problem !== undefined) throw new SlipwayError('UNIMPLEMENTED', problem);
-        yield* page.records;
-      }
+      for await (const { records } of pages) yield* records;
     },
     snapshot: () =>
       takeSnapshot((pageToken) =>
@@ -244,18 +229,14 @@ export function connect(options: ConnectOptions = {}): Client {
       checkOptions('plan', options);
       const request = { ...options, pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<PlanNodesResponse>((pageToken) =>
-        filtered(request.filter, () => call(plans.planNodes, { ...request, pageToken }, slow), ignoredFields),
+        whenAssessed(() => call(plans.planNodes, { ...request, pageToken }, slow), assessment),
       );
       for await (const { nodes, revision } of pages) yield* nodes.map((node) => ({ ...node, revision }));
     },
     async *profileInputs(filter) {
       const request = { pageSize, filter: nodeFilter(filter) };
       const pages = pagesOf<ListProfileInputsResponse>((pageToken) =>
-        filtered(
-          request.filter,
-          () => call(inspection.listProfileInputs, { ...request, pageToken }),
-          ignoredFields,
-        ),
+        whenAssessed(() => call(inspection.listProfileInputs, { ...request, pageToken }), assessment),
       );
       for await (const { nodes } of pages) yield* nodes;
     },
@@ -336,7 +317,7 @@ export function connect(options: ConnectOptions = {}): Client {
     status: () => call(provisioner.getStatus, {}),
     async totals(given) {
       const filter = nodeFilter(given);
-      return await filtered(filter, () => call(fleet.getFleetTotals, { filter }));
+      return await whenAssessed(() => call(fleet.getFleetTotals, { filter }), assessment);
     },
     health: async (given) => await call(fleet.getFleetHealth, { filter: nodeFilter(given) }),
     host: (identity) => call(provisioner.getHost, { identity }),

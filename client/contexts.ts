@@ -79,7 +79,7 @@ export class Contexts {
     throw new SettingsError(`${JSON.stringify(name)} is not a context name: expected ${contextNameRule}`);
   }
 
-  /** The file is separate from the context's, because earlier releases reject a context with an unknown key. */
+  /** The file is separate from the context's, so that deleting it lifts the limit to the restored site. */
   restoreFileOf(name: string): string {
     return this.fileOf(name).replace(/json$/, 'restore');
   }

@@ -1,5 +1,5 @@
 // Keeps the context of a restored copy from changing the original, which has the same certificates and may have the same
-// address. The client makes the check, because the original may run an earlier release.
+// address.
 
 import { status } from '@grpc/grpc-js';
 import type { GetStatusResponse } from '../shared/gen/slipway/provisioner/v1/provisioner.ts';

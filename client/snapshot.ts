@@ -10,8 +10,7 @@ type FetchPage = (pageToken: string) => Promise<ListNodeRecordsResponse>;
 /** Fetches the first page, which has the position. @throws SlipwayError */
 export async function takeSnapshot(fetchPage: FetchPage): Promise<Snapshot> {
   const first = await fetchPage('');
-  if (first.position === undefined)
-    throw new SlipwayError('UNIMPLEMENTED', 'the provisioner is too old to take a snapshot; upgrade it');
+  if (first.position === undefined) throw new SlipwayError('INTERNAL', 'the snapshot has no position');
   const pages = pagesOf(async (pageToken) => (pageToken === '' ? first : await fetchPage(pageToken)));
   return { position: first.position, nodes: recordsOf(pages) };
 }

@@ -1,17 +1,18 @@
-// Starts a rollout of any size: with one request if every release accepts that, and otherwise in parts.
+// Starts a rollout of any size: with one request if it fits, and otherwise in parts.
 
 import type {
   StartRolloutRequest,
   UploadRolloutRequest,
 } from '../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import { maxRolloutRequestBytes, nodesPerPart } from '../shared/model/rollout-limits.ts';
-import { olderMaxRolloutNodes } from './compat/rollout-size.ts';
 
 interface RolloutCalls<Rollout> {
   startRollout(request: StartRolloutRequest): Promise<{ readonly rollout?: Rollout }>;
   uploadRollout(request: UploadRolloutRequest): Promise<{ readonly id: string; readonly rollout?: Rollout }>;
 }
 
+/** A longer list is sent in parts even if its bytes fit, because StartRollout also limits the number of names. */
+const maxWholeListNodes = 200_000;
 /** Leaves room for the request's options. */
 const maxSelectionBytes = maxRolloutRequestBytes - 1_024;
 
@@ -38,7 +39,7 @@ export async function startRollout<Rollout>(
 function needsParts({ identities, fingerprints }: StartRolloutRequest): boolean {
   // The provisioner refuses such lists, which parts would hide.
   if (fingerprints.length > 0 && fingerprints.length !== identities.length) return false;
-  if (identities.length > olderMaxRolloutNodes) return true;
+  if (identities.length > maxWholeListNodes) return true;
   return encodedBytes(identities) + encodedBytes(fingerprints) > maxSelectionBytes;
 }
 

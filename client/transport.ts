@@ -1,8 +1,11 @@
 // Holds the channels to one service, and fails over between its addresses. Messages are the generated wire types.
+//
+// Before the first request to a provisioner's address, it checks the version with GetStatus. Only a success is cached, so
+// a client that was refused works again after the provisioner's upgrade.
 
 import { setMaxListeners } from 'node:events';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';
-import { systemClock } from '../shared/async/clock.ts';
+import { raceAbort, systemClock } from '../shared/async/clock.ts';
 import {
   type GetStatusResponse,
   ProvisionerServiceService,
@@ -13,6 +16,7 @@ import { RpcError } from '../shared/grpc/errors.ts';
 import { isCertificateRejected, isServiceUnverified } from './certificate-failure.ts';
 import { ChannelPool } from './channel-pool.ts';
 import type { Identity } from './identity.ts';
+import { assertSupportedVersion, tooOldReason } from './provisioner-version.ts';
 import { assertRestoredSite, whyOtherSite } from './restore-check.ts';
 import type { Settings, SettingsSources } from './settings.ts';
 import { stalenessOf } from './staleness.ts';
@@ -24,6 +28,13 @@ export interface Method<Req, Res> {
   readonly responseDeserialize: (bytes: Buffer) => Res;
 }
 
+export interface StreamOptions {
+  /** The deadline of the version check. The stream has none. */
+  readonly timeoutMs: number;
+  /** Ends the wait for that check. */
+  readonly signal?: AbortSignal;
+}
+
 /** By the API's naming convention, these methods change nothing and can be repeated. */
 const readOnlyMethod = /\/(?:Get|List)\w+$/;
 
@@ -32,20 +43,30 @@ const staleWarningIntervalMs = 60_000;
 
 export class Transport {
   readonly addresses: readonly string[];
+  readonly #peer: Settings['peer'];
   /** Undefined for plaintext. */
   readonly #identity: Identity | undefined;
   readonly #restore: Settings['restore'];
   readonly #warn: SettingsSources['warn'];
   readonly #channels: ChannelPool;
   readonly #closed = new AbortController();
+  /** The addresses whose provisioner has passed the version check. */
+  readonly #supported = new Set<string>();
+  /** The GetStatus calls in progress, by `statusCallKey`. */
+  readonly #statusCalls = new Map<string, Promise<unknown>>();
   #preferred = 0;
   #filesVersion = 0;
   #hasWarned = false;
   /** Monotonic milliseconds. */
   #staleWarningDueAt = Number.NEGATIVE_INFINITY;
 
-  private constructor({ addresses, restore }: Settings, warn: SettingsSources['warn'], identity?: Identity) {
+  private constructor(
+    { peer, addresses, restore }: Settings,
+    warn: SettingsSources['warn'],
+    identity?: Identity,
+  ) {
     this.addresses = addresses;
+    this.#peer = peer;
     this.#restore = restore;
     this.#warn = warn;
     this.#identity = identity;
@@ -103,10 +124,15 @@ export class Transport {
       const { filesVersion } = this;
       let isRepeatable = true;
       try {
+        if (method.path === getStatus.path) {
+          const answer = await this.#fetchStatus(address, timeoutMs);
+          this.#warnIfOtherSite(address, answer);
+          return answer as Res;
+        }
         if (!readOnlyMethod.test(method.path)) await this.#checkRestore(address, timeoutMs);
+        await this.#checkVersion(address, timeoutMs);
         isRepeatable = readOnlyMethod.test(method.path);
         const response = await this.#callAt(address, method, request, timeoutMs);
-        if (method.path === getStatus.path) this.#warnIfOtherSite(address, response as GetStatusResponse);
         this.#warnIfStale(response);
         return response;
       } catch (error) {
@@ -124,8 +150,15 @@ export class Transport {
     }
   }
 
-  /** Opens a server stream, which the caller must cancel. */
-  stream<Req, Res>(address: string, method: Method<Req, Res>, request: Req): ClientReadableStream<Res> {
+  /** Opens a server stream, which the caller must cancel. @throws RpcError of the version check, or the signal's reason */
+  async stream<Req, Res>(
+    address: string,
+    method: Method<Req, Res>,
+    request: Req,
+    { timeoutMs, signal = this.closed }: StreamOptions,
+  ): Promise<ClientReadableStream<Res>> {
+    await raceAbort(this.#checkVersion(address, timeoutMs), signal);
+    this.closed.throwIfAborted();
     const { path, requestSerialize, responseDeserialize } = method;
     return this.#channels.start(address, (client) =>
       client.makeServerStreamRequest(path, requestSerialize, responseDeserialize, request),
@@ -175,10 +208,36 @@ export class Transport {
     return callUnary(invoke, request, { timeoutMs, signal: this.closed });
   }
 
+  /** @throws RpcError, also if the provisioner is too old */
+  #fetchStatus(address: string, timeoutMs: number): Promise<GetStatusResponse> {
+    const key = statusCallKey(address, timeoutMs);
+    const call = this.#callAt(address, getStatus, {}, timeoutMs)
+      .then((answer) => {
+        this.#supported.delete(address);
+        assertSupportedVersion(address, answer);
+        this.#supported.add(address);
+        return answer;
+      })
+      .finally(() => this.#statusCalls.delete(key));
+    this.#statusCalls.set(key, call);
+    return call;
+  }
+
+  /** @throws RpcError if the provisioner is too old, or has not answered */
+  async #checkVersion(address: string, timeoutMs: number): Promise<void> {
+    if (this.#peer !== 'provisioner' || this.#supported.has(address)) return;
+    try {
+      await (this.#statusCalls.get(statusCallKey(address, timeoutMs)) ??
+        this.#fetchStatus(address, timeoutMs));
+    } catch (error) {
+      if (!isStatusWithheld(error)) throw error;
+    }
+  }
+
   /** Runs before every change, because another provisioner can take the address at any time. @throws RpcError */
   async #checkRestore(address: string, timeoutMs: number): Promise<void> {
     if (this.#restore === undefined) return;
-    assertRestoredSite(this.#restore, address, await this.#callAt(address, getStatus, {}, timeoutMs));
+    assertRestoredSite(this.#restore, address, await this.#fetchStatus(address, timeoutMs));
   }
 
   #warnIfStale(response: unknown): void {
@@ -194,6 +253,20 @@ export class Transport {
     this.#hasWarned = true;
     this.#warn(`${why}, so the context can only read it`);
   }
+}
+
+/** Only calls with the same timeout share a version check, so that none waits for another's deadline. */
+function statusCallKey(address: string, timeoutMs: number): string {
+  return `${address} ${timeoutMs}`;
+}
+
+/**
+ * Returns true if the certificate's roles do not include GetStatus, or the port belongs to another service. The request
+ * can then at most list refusals, and its own error names its RPC and the role that it needs.
+ */
+function isStatusWithheld(error: unknown): boolean {
+  if (!(error instanceof RpcError) || error.reason === tooOldReason) return false;
+  return error.code === status.PERMISSION_DENIED || error.code === status.UNIMPLEMENTED;
 }
 
 /** If a reason is set, the service itself answered and reports that something else is unreachable. */

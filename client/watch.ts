@@ -89,6 +89,7 @@ export async function* watchEvents(
         yield message;
       }
     } catch (error) {
+      if (signal.aborted) return;
       if (!(error instanceof RpcError)) throw error;
       if (isCertificateRejected(error)) await transport.reloadFiles(signal);
       if (signal.aborted) return;
@@ -137,7 +138,8 @@ async function* watchOnce(
   { start, filter, timeoutMs, idleTimeoutMs = 30_000 }: WatchOptions,
   signal: AbortSignal,
 ): AsyncGenerator<WatchEventsResponse> {
-  const stream = transport.stream(address, ProvisioningEventServiceService.watchEvents, { start, filter });
+  const { watchEvents: method } = ProvisioningEventServiceService;
+  const stream = await transport.stream(address, method, { start, filter }, { timeoutMs, signal });
   // Cancelling emits an error, possibly after the loop has ended.
   stream.on('error', () => {});
   const cancel = () => stream.cancel();

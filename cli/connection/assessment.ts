@@ -7,9 +7,7 @@ import { counted } from '../../shared/text.ts';
 import { CommandError } from '../command-error.ts';
 import { ProgressLine } from '../presentation/text/progress.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Connection } from './connect.ts';
-
-type Call = Connection<unknown>['call'];
+import type { Call } from './call.ts';
 
 export function assessmentWait(
   getFleetHealth: (request: { filter: undefined }) => Promise<unknown>,

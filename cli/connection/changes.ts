@@ -14,7 +14,6 @@ import { printable } from '../../shared/telemetry/printable.ts';
 import { quote } from '../../shared/text.ts';
 import { CommandError, exitCodes, UsageError } from '../command-error.ts';
 import type { Connection } from './connect.ts';
-import { isUnimplemented } from './extra.ts';
 
 type Caller = Pick<Connection<unknown>, 'call'>;
 
@@ -25,9 +24,9 @@ export type Resolved =
 
 export const minPrefixLength = 4;
 
-/** Returns undefined if the site does not publish its profiles, or is too old to have changes. @throws CommandError */
+/** Returns undefined if the site does not publish its profiles. @throws CommandError */
 export function listChanges({ call }: Caller, timeoutMs?: number): Promise<ListChangesResponse | undefined> {
-  return call(changes.listChanges, {}, timeoutMs).catch(unlessNoChanges);
+  return call(changes.listChanges, {}, timeoutMs).catch(unlessPublishingOff);
 }
 
 /**
@@ -80,16 +79,16 @@ async function withChange({ call }: Caller, rollout: Rollout): Promise<Resolved>
 
 /** Returns the error of an unknown change instead of throwing it. */
 function changeError(error: unknown): CommandError | undefined {
-  return isNotFound(error) ? error : unlessNoChanges(error);
+  return isNotFound(error) ? error : unlessPublishingOff(error);
 }
 
 function isNotFound(error: unknown): error is CommandError & { readonly exitCode: 3 } {
   return error instanceof CommandError && error.exitCode === exitCodes.notFound;
 }
 
-function unlessNoChanges(error: unknown): undefined {
+function unlessPublishingOff(error: unknown): undefined {
   if (!(error instanceof CommandError)) throw error;
   const isPublishingOff = error.cause instanceof RpcError && error.cause.reason === 'PUBLISHING_OFF';
-  if (isPublishingOff || isUnimplemented(error)) return undefined;
+  if (isPublishingOff) return undefined;
   throw error;
 }

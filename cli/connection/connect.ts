@@ -1,6 +1,6 @@
 // Opens the client's transport for the duration of one command. Commands use the wire types, which `--json` prints.
 
-import { type Method, Transport } from '../../client/transport.ts';
+import { Transport } from '../../client/transport.ts';
 import { NodeDiscoveryServiceService } from '../../shared/gen/slipway/discovery/v1/discovery.ts';
 import { RefusalServiceService } from '../../shared/gen/slipway/discovery/v1/refusals.ts';
 import { ProvisioningEventServiceService } from '../../shared/gen/slipway/provisioner/v1/events.ts';
@@ -8,12 +8,15 @@ import { FleetServiceService } from '../../shared/gen/slipway/provisioner/v1/fle
 import { IdentityServiceService } from '../../shared/gen/slipway/provisioner/v1/identity.ts';
 import { OperatorServiceService } from '../../shared/gen/slipway/provisioner/v1/operators.ts';
 import { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
+import { SecretServiceService } from '../../shared/gen/slipway/provisioner/v1/secrets.ts';
+import { TokenServiceService } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
 import { WebhookServiceService } from '../../shared/gen/slipway/provisioner/v1/webhooks.ts';
 import { RpcError } from '../../shared/grpc/errors.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
 import type { FilterOptions } from '../options/node-filter.ts';
 import type { Terminal } from '../terminal.ts';
 import { awaitingAssessment } from './assessment.ts';
+import type { Call } from './call.ts';
 import { awaitingCurrentRecords } from './current-records.ts';
 import { toCommandError } from './failure.ts';
 import { type ConnectionOptions, flagOf, type Peer, resolveTarget, type Target } from './options.ts';
@@ -23,8 +26,7 @@ export interface Connection<Service> {
   readonly client: Service;
   readonly target: Target;
   readonly transport: Transport;
-  /** Makes a unary call, by default with the `--timeout` deadline. Throws CommandError if it fails. */
-  call<Req, Res>(method: Method<Req, Res>, request: NoInfer<Req>, timeoutMs?: number): Promise<Res>;
+  readonly call: Call;
 }
 
 /** With --health, --finding or --data, each call waits until its selection is complete. */
@@ -42,6 +44,8 @@ export const withEvents = connector(ProvisioningEventServiceService, 'provisione
 export const withWebhooks = connector(WebhookServiceService, 'provisioner');
 export const withIdentities = connector(IdentityServiceService, 'provisioner');
 export const withOperators = connector(OperatorServiceService, 'provisioner');
+export const withSecrets = connector(SecretServiceService, 'provisioner');
+export const withTokens = connector(TokenServiceService, 'provisioner');
 export const withDiscovery = connector(NodeDiscoveryServiceService, 'discovery');
 export const withRefusals = {
   provisioner: connector(RefusalServiceService, 'provisioner'),
@@ -57,7 +61,7 @@ function connector<Service>(client: Service, peer: Peer) {
     const target = resolveTarget(peer, options, terminal);
     const warn = (message: string) => terminal.err(`slipway: ${printable(message)}\n`);
     const transport = await Transport.open(target, { nameOf: flagOf, warn });
-    const call: Connection<Service>['call'] = (method, request, timeoutMs = target.timeoutMs) =>
+    const call: Call = (method, request, timeoutMs = target.timeoutMs) =>
       transport.call(method, request, timeoutMs).catch((error: unknown) => {
         throw error instanceof RpcError ? toCommandError(error, { ...target, timeoutMs }) : error;
       });

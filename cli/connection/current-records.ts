@@ -4,9 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { stalenessOf } from '../../client/staleness.ts';
 import { CommandError, exitCodes } from '../command-error.ts';
 import type { Terminal } from '../terminal.ts';
-import type { Connection } from './connect.ts';
-
-type Call = Connection<unknown>['call'];
+import type { Call } from './call.ts';
 
 /** The wait of a command without `--wait`. It covers most takeovers in a cluster. */
 export const takeoverWaitMs = 60_000;

@@ -2,6 +2,7 @@
 
 import { status } from '@grpc/grpc-js';
 import { certificateAdvice, isServiceUnverified } from '../../client/certificate-failure.ts';
+import { tooOldReason } from '../../client/provisioner-version.ts';
 import { addressVariable, defaultAddress } from '../../client/settings.ts';
 import { formatDuration } from '../../shared/config/durations.ts';
 import { describeCallFailure } from '../../shared/grpc/client/describe-failure.ts';
@@ -60,7 +61,7 @@ function describeError(error: RpcError, { peer, addresses, timeoutMs, hasFlags =
     case status.INVALID_ARGUMENT:
       return describeInvalidFilters(error) || detail;
     case status.UNIMPLEMENTED:
-      return `${service}: ${detail}`;
+      return error.reason === tooOldReason ? detail : `${service}: ${detail}`;
     case status.INTERNAL:
     case status.UNKNOWN:
       return `${service} failed: ${detail} (${statusName(error.code)}); see its log for details`;

@@ -1,6 +1,5 @@
 // Reads all pages of a plan.
 
-import { ignoredFields } from '../../client/compat/ignored-filter.ts';
 import { pageSize, pagesOf } from '../../client/pages.ts';
 import {
   FleetServiceService,
@@ -17,14 +16,11 @@ import {
   PlanResult,
   PlanServiceService,
 } from '../../shared/gen/slipway/provisioner/v1/plan.ts';
-import { whyLeftOut } from '../../shared/model/plan-selection.ts';
 import { withoutSecrets } from '../../shared/model/profiles-revision.ts';
 import { CommandError } from '../command-error.ts';
-import { enumName } from '../presentation/text/enum-name.ts';
 import type { ReportNodes } from '../presentation/text/progress.ts';
 import type { Connection } from './connect.ts';
 import { extra } from './extra.ts';
-import { checked } from './records.ts';
 
 export interface Plan extends PlanNodesResponse {
   /**
@@ -66,7 +62,7 @@ export async function fetchPlan(
   for await (const page of pagesOf((pageToken) =>
     api.planNodes({ ...options, filter, pageSize, pageToken }),
   )) {
-    pages.push(checked(filter, page, ignoredFields));
+    pages.push(page);
     report?.(page.nodes.length, page.total);
   }
   const last = pages.at(-1) ?? PlanNodesResponse.create();
@@ -76,22 +72,10 @@ export async function fetchPlan(
   return {
     ...last,
     revision: revisionChanged ? last.revision : (pages[0]?.revision ?? ''),
-    nodes: pages.flatMap(({ nodes, updatesEnabled }) =>
-      nodes.map((node) => withSelection(node, updatesEnabled, options)),
-    ),
+    nodes: pages.flatMap(({ nodes }) => nodes),
     whyStale: pages.find(({ whyStale }) => whyStale)?.whyStale,
     revisionChanged,
   };
-}
-
-/** An older provisioner does not set `selected`, so the client applies the provisioner's rule itself. */
-function withSelection(node: NodePlan, updatesEnabled: boolean, { force }: PlanOptions): NodePlan {
-  if (node.selected !== undefined) return node;
-  const reason = whyLeftOut(
-    { ...node, result: enumName(PlanResult, node.result) },
-    { force, updatesEnabled },
-  );
-  return { ...node, selected: reason === undefined, leftOutReason: reason ?? '' };
 }
 
 /**
@@ -126,7 +110,7 @@ async function troubledUpdates(
   return [...failed, ...unconfirmed].map(({ identity }) => identity);
 }
 
-/** Returns no records if the provisioner cannot apply the filter. */
+/** Returns no records if the call fails. */
 async function someRecords(
   api: Pick<PlanApi, 'listNodeRecords'>,
   profiles: string[],
@@ -134,6 +118,5 @@ async function someRecords(
 ): Promise<NodeRecord[]> {
   const filter = NodeFilter.create({ profiles, findings });
   const page = await extra(api.listNodeRecords({ filter, pageSize: maxFailedElsewhere, pageToken: '' }));
-  if (page === undefined || page instanceof CommandError || ignoredFields(filter, page)) return [];
-  return page.records;
+  return page instanceof CommandError ? [] : page.records;
 }

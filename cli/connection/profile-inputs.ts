@@ -1,6 +1,5 @@
 // Reads the stored inputs with which a command evaluates profiles for the fleet.
 
-import { ignoredFields } from '../../client/compat/ignored-filter.ts';
 import { pageSize, pagesOf } from '../../client/pages.ts';
 import type { NodeFilter } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import {
@@ -10,7 +9,6 @@ import {
 import { parseIdentity } from '../../shared/model/identity.ts';
 import type { DiffInput } from '../presentation/diff/report.ts';
 import type { Connection } from './connect.ts';
-import { checked } from './records.ts';
 
 /** @throws CommandError */
 export async function* profileInputPages(
@@ -18,7 +16,7 @@ export async function* profileInputPages(
   filter: NodeFilter,
 ): AsyncGenerator<DiffInput[]> {
   const pages = pagesOf((pageToken) => call(inspection.listProfileInputs, { filter, pageSize, pageToken }));
-  for await (const page of pages) yield checked(filter, page, ignoredFields).nodes.map(toInput);
+  for await (const page of pages) yield page.nodes.map(toInput);
 }
 
 function toInput(node: NodeProfileInput): DiffInput {

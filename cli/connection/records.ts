@@ -1,6 +1,5 @@
 // Reads node records page by page, and their totals and health.
 
-import { ignoredFilter, ignoredOrder } from '../../client/compat/ignored-filter.ts';
 import { pageSize } from '../../client/pages.ts';
 import type {
   FleetServiceService,
@@ -10,8 +9,7 @@ import type {
   NodeFilter,
   NodeRecord,
 } from '../../shared/gen/slipway/provisioner/v1/fleet.ts';
-import { CommandError } from '../command-error.ts';
-import type { Extra } from '../presentation/status/extras.ts';
+import type { CommandError } from '../command-error.ts';
 import type { Connection } from './connect.ts';
 import { extra } from './extra.ts';
 
@@ -35,9 +33,7 @@ export async function* recordPages(
       pageSize: Math.min(pageSize, left),
       pageToken,
     });
-    const problem = ignoredOrder(sorting, page);
-    if (problem !== undefined) throw new CommandError(problem);
-    yield checked(filter, page).records;
+    yield page.records;
     left -= page.records.length;
     pageToken = page.nextPageToken;
     if (pageToken === '') return;
@@ -57,28 +53,17 @@ export async function allRecords(
 }
 
 /** Counts the matching records. */
-export async function fleetTotals(
+export function fleetTotals(
   { client, call }: FleetConnection,
   filter: NodeFilter,
 ): Promise<GetFleetTotalsResponse> {
-  return checked(filter, await call(client.getFleetTotals, { filter }));
+  return call(client.getFleetTotals, { filter });
 }
 
-/** Counts the matching nodes by health. A provisioner that has this RPC applies every filter. */
+/** Counts the matching nodes by health. */
 export function fleetHealth(
   { client, call }: FleetConnection,
   filter: NodeFilter,
-): Promise<Extra<GetFleetHealthResponse>> {
+): Promise<GetFleetHealthResponse | CommandError> {
   return extra(call(client.getFleetHealth, { filter }));
-}
-
-/** Returns the response. @throws CommandError if the provisioner has ignored a part of the filter */
-export function checked<T extends Pick<GetFleetTotalsResponse, 'appliedFilters'>>(
-  filter: NodeFilter,
-  response: T,
-  check = ignoredFilter,
-): T {
-  const problem = check(filter, response);
-  if (problem !== undefined) throw new CommandError(problem);
-  return response;
 }

@@ -1,7 +1,6 @@
-// Connects to a site that publishes its profiles, and reads its stored revisions.
+// Reads the stored revisions of a site that publishes its profiles.
 
 import type { Bundle } from '../../services/provisioner/offline/profiles.ts';
-import type { ProvisionerServiceService } from '../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import {
   type Revision,
   RevisionFiles,
@@ -10,30 +9,13 @@ import {
 import { withoutSecrets } from '../../shared/model/profiles-revision.ts';
 import { quote } from '../../shared/text.ts';
 import { CommandError, exitCodes, UsageError } from '../command-error.ts';
-import type { Terminal } from '../terminal.ts';
 import { minPrefixLength, type Resolved, resolveId } from './changes.ts';
-import { type Connection, withProvisioner } from './connect.ts';
-import { isUnimplemented } from './extra.ts';
+import type { Connection } from './connect.ts';
 
 type Caller = Pick<Connection<unknown>, 'call'>;
 
 /** The default of --timeout. A call can carry all the files of a revision. */
 export const revisionTimeout = '5m';
-
-/** Like withProvisioner, but names the remedy if the provisioner is too old. */
-export function withRevisions(
-  options: Parameters<typeof withProvisioner>[0],
-  terminal: Terminal,
-  use: (connection: Connection<ProvisionerServiceService>) => Promise<void>,
-): Promise<void> {
-  return withProvisioner(options, terminal, async (connection) => {
-    await use(connection).catch((error: unknown) => {
-      if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
-      const addresses = connection.target.addresses.join(', ');
-      throw new CommandError(`the provisioner at ${addresses} is too old to publish profiles; upgrade it`);
-    });
-  });
-}
 
 /**
  * Returns the latest publication of a revision.

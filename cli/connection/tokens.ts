@@ -1,14 +1,10 @@
-// Connects to the provisioner's token service, which older releases lack.
+// Lists the tokens that the provisioner has issued.
 
 import { pageSize, pagesOf } from '../../client/pages.ts';
-import { TokenServiceService, type TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
-import { newerService } from './compat/newer-service.ts';
+import type { TokenServiceService, TokenSummary } from '../../shared/gen/slipway/provisioner/v1/tokens.ts';
 import type { Connection } from './connect.ts';
 
 export type TokenConnection = Connection<typeof TokenServiceService>;
-
-/** Calls `use` with a connection, and then closes it. */
-export const withTokens = newerService(TokenServiceService, 'issue, list or revoke tokens');
 
 /** Returns every listed token whose fingerprint starts with the prefix. */
 export async function fetchTokens(

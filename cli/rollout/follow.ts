@@ -1,25 +1,21 @@
 // Shows a rollout that runs in the provisioner, until it ends.
 
 import { setTimeout } from 'node:timers/promises';
-import { status } from '@grpc/grpc-js';
 import {
   type GetRolloutResponse,
   Rollout,
   RolloutState,
   RolloutServiceService as rollouts,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
-import { RpcError } from '../../shared/grpc/errors.ts';
 import { fromDuration } from '../../shared/grpc/time.ts';
 import { CommandError, exitCodes, SilentExitError } from '../command-error.ts';
-import { type Connection, withProvisioner } from '../connection/connect.ts';
+import type { Call } from '../connection/call.ts';
 import type { ConnectionOptions } from '../connection/options.ts';
 import { operationOf, stateOf } from '../presentation/describe/rollouts.ts';
 import { jsonDocument } from '../presentation/json/print.ts';
 import { type View, viewOf } from '../presentation/text/view.ts';
 import type { Terminal } from '../terminal.ts';
 import { commandFrom, RolloutReport, undoCommand } from './report.ts';
-
-export type Call = Connection<unknown>['call'];
 
 export interface FollowOptions {
   readonly json?: true | undefined;
@@ -60,21 +56,6 @@ const pollIntervalMs = 200;
 /** After this long without progress, the report prints the reason for the wait. */
 const stalledMs = 5_000;
 const unreachableReasons = ['STOPPING', 'NO_OWNER'];
-
-/** Like withProvisioner, but names the remedy if the provisioner is too old. */
-export function withRollouts(
-  options: Parameters<typeof withProvisioner>[0],
-  terminal: Terminal,
-  use: Parameters<typeof withProvisioner<void>>[2],
-): Promise<void> {
-  return withProvisioner(options, terminal, use).catch((error: unknown) => {
-    const cause = error instanceof CommandError && error.cause;
-    if (!(cause instanceof RpcError) || cause.code !== status.UNIMPLEMENTED) throw error;
-    throw new CommandError(
-      "the provisioner is too old to run rollouts, or to run one of more than 200000 nodes; upgrade it, or use the slipway command of the provisioner's version",
-    );
-  });
-}
 
 /** Returns where text goes. With --json, standard output has only the document. */
 export function textOutput(terminal: Terminal, isReserved: boolean): { write: Terminal['out']; view: View } {
@@ -201,7 +182,7 @@ export async function showSummary(
     undoFailedOn,
     servesFailedProfile = false,
   } = isUndone ? Rollout.create() : rollout;
-  const undo = undoCommand({ undoRevision, undoChange }, options.connection);
+  const undo = undoCommand({ undoChange }, options.connection);
   report.end(stopped, { id: adviceId, commands, undo, undoDeclined, servesFailedProfile });
   return {
     operation: operationOf(rollout),

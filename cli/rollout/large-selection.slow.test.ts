@@ -32,11 +32,11 @@ function pageAt({ pageToken }: ListNodeRecordsRequest | PlanNodesRequest) {
   return { nodes, records: nodes, nextPageToken, updatesEnabled: true };
 }
 
-it('uploads a large selection in parts, and warns of an older member', { timeout: 300_000 }, async () => {
+it('uploads a large selection in parts', { timeout: 300_000 }, async () => {
   const upload = answering((_: UploadRolloutRequest) =>
     UploadRolloutResponse.create({ id: 'r1', rollout: { id: 'r1' } }),
   );
-  const status = GetStatusResponse.create({ cluster: { members: [{ version: '0.4.0' }] } });
+  const status = GetStatusResponse.create();
   const { address } = await startFakeServices({
     provisioner: { getStatus: answering(() => status).handler },
     fleet: {
@@ -58,7 +58,7 @@ it('uploads a large selection in parts, and warns of an older member', { timeout
     '--provisioner',
     address,
   ]);
-  expect(result).toMatchObject({ code: 0, out: 'r1\n', err: expect.stringContaining('runs version 0.4.0') });
+  expect(result).toMatchObject({ code: 0, out: 'r1\n' });
   expect(upload.requests).toHaveLength(21);
   const { part, ...last } = upload.requests.at(-1) ?? expect.fail();
   expect(last).toEqual({ id: 'r1', nodes: total, offset: 200_000 });

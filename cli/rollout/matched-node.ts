@@ -34,7 +34,7 @@ export function matchedNode(record: NodeRecord): MatchedNode {
 
 /** Returns the node as a plan has found it, which may have waited for an edit to be loaded. */
 export function asOutdated(node: MatchedNode): MatchedNode {
-  return node.cause === undefined && node.health ? { ...node, health: NodeHealth.OUTDATED } : node;
+  return node.cause === undefined ? { ...node, health: NodeHealth.OUTDATED } : node;
 }
 
 export function recordOf({ cause, ...node }: MatchedNode): NodeRecord {

@@ -9,7 +9,6 @@ import {
   RolloutResult,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import { shortChange } from '../../shared/model/change-id.ts';
-import { shortRevision } from '../../shared/model/profiles-revision.ts';
 import { joinWords } from '../../shared/process/shell-words.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
 import { count } from '../../shared/text.ts';
@@ -204,15 +203,13 @@ export function commandFrom(args: readonly string[], identity: string): string {
   return commandLine(kept.toSpliced(end, 0, '--from', identity));
 }
 
-/** Returns the command that undoes a failed update, if there is one. An older provisioner names only the revision. */
+/** Returns the command that undoes a failed update, if there is one. */
 export function undoCommand(
-  { undoChange, undoRevision }: Pick<Rollout, 'undoChange' | 'undoRevision'>,
+  { undoChange }: Pick<Rollout, 'undoChange'>,
   connection: ConnectionOptions,
 ): string | undefined {
-  const words = connectionWords(connection);
-  if (undoChange) return commandLine(['apply', '--undo', shortChange(undoChange), ...words]);
-  if (undoRevision) return commandLine(['apply', '--revision', shortRevision(undoRevision), ...words]);
-  return undefined;
+  if (!undoChange) return undefined;
+  return commandLine(['apply', '--undo', shortChange(undoChange), ...connectionWords(connection)]);
 }
 
 function commandLine(args: readonly string[]): string {

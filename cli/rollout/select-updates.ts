@@ -36,7 +36,6 @@ export interface UpdateOptions {
   readonly isPartial: boolean;
   /** `secret` limits the selection to the nodes that use it. */
   readonly flags: { readonly force?: true; readonly allowRemoval?: true; readonly secret?: string };
-  readonly reuseAssessments?: boolean;
 }
 
 /** Plans cover only confirmed nodes, so the plan for this filter has only the state of the profiles and settings. */
@@ -52,11 +51,11 @@ export async function selectUpdates(
   options: UpdateOptions,
   terminal: Terminal,
 ): Promise<UpdateSelection> {
-  const { filter, isOneUpdate, isPartial, reuseAssessments } = options;
+  const { filter, isOneUpdate, isPartial } = options;
   const { force = false, allowRemoval, secret } = options.flags;
   const api = planApiOf(provisioner);
   const wholePlan = await withNodeProgress(terminal, 'Planning', (report) =>
-    fetchPlan(api, filter, { allowRemoval, force, reuseAssessments }, report),
+    fetchPlan(api, filter, { allowRemoval, force }, report),
   );
   const plan = secret === undefined ? wholePlan : narrowToSecret(wholePlan, secret);
   if (!plan.updatesEnabled)

@@ -5,7 +5,6 @@ import { printable } from '../../shared/telemetry/printable.ts';
 import { CommandError } from '../command-error.ts';
 import { examples } from '../presentation/describe/attention.ts';
 import { type Terminal, warnOnce } from '../terminal.ts';
-import type { RolloutFlags } from './start.ts';
 import { warnAbout } from './update-warnings.ts';
 
 const codes = ['ROLLBACK_FAILED', 'SERVICE_NOT_STOPPED', 'SERVICE_UNVERIFIED'];
@@ -39,7 +38,7 @@ export function failingLeftOut(plans: readonly NodePlan[], updated: readonly str
  */
 export function checkLeftOutNodes(
   names: readonly string[],
-  { dryRun, detach }: RolloutFlags,
+  { dryRun, detach }: { readonly dryRun?: true; readonly detach?: true },
   terminal: Terminal,
 ): void {
   if (names.length === 0) return;

@@ -2,7 +2,6 @@
 // confirmation.
 
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import { olderMaxRolloutNodes, rolloutSizeProblem } from '../../client/compat/rollout-size.ts';
 import { pageSize } from '../../client/pages.ts';
 import { startRollout } from '../../client/start-rollout.ts';
 import { durationMs } from '../../shared/config/durations.ts';
@@ -16,7 +15,8 @@ import { printable } from '../../shared/telemetry/printable.ts';
 import { count } from '../../shared/text.ts';
 import { CommandError, exitCodes, UsageError } from '../command-error.ts';
 import { confirm, describeQuestion } from '../confirm.ts';
-import type { Connection } from '../connection/connect.ts';
+import type { Call } from '../connection/call.ts';
+import { type Connection, withProvisioner } from '../connection/connect.ts';
 import { checkFilter, suggestName } from '../connection/names.ts';
 import { warnAboutObstacle } from '../connection/obstacle.ts';
 import type { ConnectionOptions } from '../connection/options.ts';
@@ -41,7 +41,6 @@ import type { Terminal } from '../terminal.ts';
 import { parseBatchSize } from './batch-size.ts';
 import {
   allowAbsentHelp,
-  type Call,
   checkEnd,
   type EndFlags,
   follow,
@@ -49,7 +48,6 @@ import {
   printDetached,
   type RolloutDocument,
   textOutput,
-  withRollouts,
 } from './follow.ts';
 import { noUpdateText } from './left-out.ts';
 import { type MatchedNode, matchedNode, recordOf } from './matched-node.ts';
@@ -163,13 +161,13 @@ export async function runRollout(invocation: Invocation, terminal: Terminal): Pr
     throw new UsageError(`${name} takes at most ${maxNamedNodes} IDs; divide them among several commands`);
   if (flags.address !== undefined)
     throw new UsageError('--address applies only to one ID without filters or rolling options');
-  await withRollouts({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
+  await withProvisioner({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
     selectAndRoll(invocation, provisioner, terminal),
   );
 }
 
 /** Returns the nodes that match, without retired ones and those before --from. @throws CommandError */
-export async function findNodes(
+async function findNodes(
   provisioner: Provisioner,
   filter: NodeFilter,
   { from = '' }: RolloutFlags,
@@ -189,23 +187,7 @@ export async function findNodes(
   for (const warning of await checkFilter(planApiOf(provisioner), filter))
     terminal.err(`warning: ${warning}\n`);
   if (retired > 0) terminal.err(`Left out ${count(retired, 'retired node')}.\n`);
-  await warnAboutSize(provisioner, matching.length, terminal);
   return matching;
-}
-
-/** This is no error, because a plan may select fewer nodes. */
-async function warnAboutSize(
-  { client, call }: Provisioner,
-  nodes: number,
-  terminal: Pick<Terminal, 'err'>,
-): Promise<void> {
-  if (nodes <= olderMaxRolloutNodes) return;
-  const { version, cluster } = await call(client.getStatus, {});
-  const problem = rolloutSizeProblem(nodes, [
-    version,
-    ...(cluster?.members ?? []).map((each) => each.version),
-  ]);
-  if (problem !== undefined) terminal.err(`warning: ${nodes} nodes match, but ${printable(problem)}\n`);
 }
 
 async function selectAndRoll(
@@ -253,7 +235,7 @@ async function checkFound(
   throw new CommandError(problem + advice, { exitCode: exitCodes.notFound });
 }
 
-function isUpdateById({ name, identities, flags }: Omit<Invocation, 'args'>): boolean {
+function isUpdateById({ name, identities, flags }: Invocation): boolean {
   return name === 'update' && identities.length === 1 && !isNarrowed(flags);
 }
 
@@ -313,8 +295,8 @@ async function roll(
 }
 
 /** Starts the rollout of a selection. @throws CommandError */
-export async function startSelected(
-  invocation: Omit<Invocation, 'args'>,
+async function startSelected(
+  invocation: Invocation,
   { selected, revision, fingerprints }: Selection,
   call: Call,
   interrupt: AbortSignal,

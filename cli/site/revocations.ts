@@ -193,8 +193,6 @@ async function askProvisioner(
   const request = { tokenFingerprint: token?.fingerprint, tokenId: token?.id };
   return await withFirstConnection(connections(), terminal, async ({ client, call }) => {
     const { revoked, tokenRevoked } = await call(client.listRevokedOperators, request);
-    if (token !== undefined && tokenRevoked === undefined)
-      throw new Error('a provisioner before 0.6.0 reports revoked tokens only to "slipway token list"');
     const { nodeKeys } = await call(ProvisionerServiceService.getStatus, {});
     const whyClosed = unopenedStores[nodeKeys?.storeIsNew ? 'new' : 'restored'];
     const error = nodeKeys?.enrolmentClosed ? new Error(whyClosed) : undefined;

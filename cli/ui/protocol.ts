@@ -169,9 +169,9 @@ export const chartPeriodMs = 15 * 60_000;
 export interface NodeRow {
   readonly identity: string;
   readonly state: StateName;
-  /** Null if the provisioner is too old to diagnose the node. */
+  /** Null for a health that this version does not know. */
   readonly health: HealthName | null;
-  /** The most urgent finding, or the last result if the node is not diagnosed. May be empty. */
+  /** The most urgent finding. May be empty. */
   readonly detail: string;
   /** True if it came back unconfigured after a confirmation, without an operator's request. */
   readonly returnedUnrequested: boolean;

@@ -1,4 +1,4 @@
-// Decides which nodes a plan selects. The provisioner applies it; a client does so only for an older provisioner.
+// Decides which nodes a plan selects.
 
 export type LeftOutReason =
   | 'UNCHANGED'

@@ -1,4 +1,4 @@
-// Tests the expiry filter from the CLI and the client to the real handlers, and against a provisioner that ignores it.
+// Tests the expiry filter from the CLI and the client to the real handlers.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { connect } from '../../client/index.ts';
@@ -15,21 +15,19 @@ import { nodeRecord } from '../support/node-records.ts';
 
 const inDays = (days: number) => Date.now() + days * 86_400_000;
 
-async function site({ isOld = false } = {}) {
+async function site() {
   const store = new MemoryRecordStore();
   const records = Object.entries({ expired: -1, later: 31, soon: 29 }).map(([name, days]) =>
     nodeRecord(name, { state: 'CONFIRMED', credentialExpiresAt: inDays(days) }),
   );
   await store.write({ records, position: { logId: '', sequence: 0 }, partitions: [] });
-  const read = <T>(request: T) => (isOld ? { ...request, filter: undefined } : request);
   const { address } = await startFakeServices({
     fleet: {
       listNodeRecords: answering((request: ListNodeRecordsRequest) =>
-        listNodeRecords(sourcesOf(store), read(request)),
+        listNodeRecords(sourcesOf(store), request),
       ).handler,
-      getFleetTotals: answering((request: GetFleetTotalsRequest) =>
-        getFleetTotals(sourcesOf(store), read(request)),
-      ).handler,
+      getFleetTotals: answering((request: GetFleetTotalsRequest) => getFleetTotals(sourcesOf(store), request))
+        .handler,
     },
   });
   const env = { SLIPWAY_TLS_MODE: 'insecure', SLIPWAY_PROVISIONER: address };
@@ -55,17 +53,4 @@ test('rejects an invalid time', async () => {
     expect((await run(`fleet --expires-within=${text}`)).code).toBe(2);
   for (const expiresBy of [new Date(Number.NaN), '30d'])
     await expect(client.totals({ expiresBy } as object)).rejects.toThrow('expiresBy must be of type Date');
-});
-
-test('fails if the provisioner ignores the filter', async () => {
-  const { run, client } = await site({ isOld: true });
-  for (const command of ['fleet', 'fleet --json', 'fleet --watch', 'shutdown --yes'])
-    expect(await run(`${command} --expires-within 30d`)).toEqual({
-      code: 1,
-      out: '',
-      err: expect.stringContaining('too old'),
-    });
-  const filter = { expiresBy: new Date() };
-  await expect(client.totals(filter)).rejects.toMatchObject({ code: 'UNIMPLEMENTED' });
-  await expect(client.nodes(filter).next()).rejects.toMatchObject({ code: 'UNIMPLEMENTED' });
 });

@@ -1,4 +1,4 @@
-// Tests sorting and CSV from the CLI and the client to the real handler, and against a provisioner that ignores the order.
+// Tests sorting and CSV from the CLI and the client to the real handler.
 
 import { expect, onTestFinished, test } from 'vitest';
 import { csvHeader } from '../../cli/presentation/fleet/csv.ts';
@@ -19,7 +19,7 @@ import { nodeRecord } from '../support/node-records.ts';
 /** More than a page. The last name has the earliest time. */
 const names = Array.from({ length: 1_001 }, (_, index) => `n${1_000 + index}`);
 
-async function site({ isOld = false } = {}) {
+async function site() {
   const store = new MemoryRecordStore();
   const records = names.map((name, index) => nodeRecord(name, { stateSince: 9_000 - index }));
   await store.write({ records, position: { logId: '', sequence: 0 }, partitions: [] });
@@ -27,7 +27,6 @@ async function site({ isOld = false } = {}) {
     listNodeRecords(sourcesOf(store), {
       ...ListNodeRecordsRequest.create(),
       ...request,
-      ...(isOld && { order: undefined, descending: undefined }),
     });
   const { address } = await startFakeServices({
     fleet: {
@@ -85,15 +84,4 @@ test('rejects a page token of another order, and a damaged one', async () => {
     await expect(list({ order: NodeOrder.STATE, pageToken: encodePageToken(text) })).rejects.toMatchObject(
       rejected,
     );
-});
-
-test('fails if the provisioner ignores the order', async () => {
-  const { run, client } = await site({ isOld: true });
-  for (const flags of ['--sort since', '--reverse'])
-    expect(await run(`fleet ${flags}`)).toMatchObject({ code: 1, err: expect.stringContaining('too old') });
-  expect(await run('fleet --csv --reverse')).toMatchObject({ code: 1, out: '' });
-  expect((await run('fleet --sort identity')).code).toBe(0);
-  await expect(client.nodes({}, { descending: true }).next()).rejects.toMatchObject({
-    code: 'UNIMPLEMENTED',
-  });
 });

@@ -334,23 +334,18 @@ describe('slipway events', () => {
   });
 });
 
-test.each([false, true])(
-  "--audit --last counts only operators' actions (older member: %s)",
-  async (isOlder) => {
-    const renewal = Event.fromPartial({
-      ...event(8),
-      details: { $case: 'updateStarted', value: { renewal: true } },
-    });
-    const listEvents = answering(({ pageToken, filter }: ListEventsRequest) => {
-      if (isOlder && filter?.types.includes(EventType.ROLLOUT_COMMAND))
-        throw new RpcError(status.INVALID_ARGUMENT, 'not a valid type', { reason: 'ARGUMENT_INVALID' });
-      return ListEventsResponse.create(
-        pageToken === ''
-          ? { logId, events: [event(9), renewal], nextPageToken: '2' }
-          : { logId, events: [event(7), event(6)] },
-      );
-    });
-    const { out } = await events({ listEvents: listEvents.handler }, ['--audit', '--last', '2', '--json']);
-    expect(JSON.parse(out).events).toMatchObject([{ id: 'e-7' }, { id: 'e-9' }]);
-  },
-);
+test("--audit --last counts only operators' actions", async () => {
+  const renewal = Event.fromPartial({
+    ...event(8),
+    details: { $case: 'updateStarted', value: { renewal: true } },
+  });
+  const listEvents = answering(({ pageToken }: ListEventsRequest) =>
+    ListEventsResponse.create(
+      pageToken === ''
+        ? { logId, events: [event(9), renewal], nextPageToken: '2' }
+        : { logId, events: [event(7), event(6)] },
+    ),
+  );
+  const { out } = await events({ listEvents: listEvents.handler }, ['--audit', '--last', '2', '--json']);
+  expect(JSON.parse(out).events).toMatchObject([{ id: 'e-7' }, { id: 'e-9' }]);
+});

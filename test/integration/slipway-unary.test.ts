@@ -174,12 +174,12 @@ describe('slipway pause and resume', () => {
     });
   });
 
-  test('resume reports that a non-leader stays paused', async () => {
+  test('resume reports that another operator has paused the site again', async () => {
     const resume = answering(() =>
-      ResumeResponse.create({ pause: { paused: true, notLeader: true } }),
+      ResumeResponse.create({ pause: { paused: true, byOperator: true, by: 'ann' } }),
     ).handler;
     const { out } = await runWithFakes({ provisioner: { resume } }, ['resume']);
-    expect(out).toBe('resumed, but still paused: yes, another provisioner is the leader\n');
+    expect(out).toBe('resumed, but still paused: yes, paused by ann\n');
   });
 });
 

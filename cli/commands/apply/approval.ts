@@ -13,11 +13,12 @@ import { textOutput } from '../../rollout/follow.ts';
 import { leftOutText, noUpdateText } from '../../rollout/left-out.ts';
 import { paceOf, unstartedDocument } from '../../rollout/start.ts';
 import { commitRefusal, recordCommit } from './commit-order.ts';
+import type { Flags } from './flags.ts';
 import { followChange, type Outcome } from './follow-change.ts';
 import { proposeCandidate, proposeUndo } from './proposal.ts';
 import { prepareReview, type Review, warnAboutReview } from './review.ts';
 import { reviewText } from './review-text.ts';
-import type { Context, Flags } from './runner.ts';
+import type { Context } from './runner.ts';
 
 /** Shows the review, asks, and follows the change. @param outcomeIfDeclined as for `confirm` */
 export async function askAndApply(

@@ -11,7 +11,6 @@ import {
   PlanChangeResponse,
   ProposeUndoResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
-import { MemberState } from '../../../shared/gen/slipway/provisioner/v1/cluster.ts';
 import { ListNodeRecordsResponse, NodeState } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { ListProfileInputsResponse } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
 import { PlanNodesResponse, PlanResult } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
@@ -19,14 +18,12 @@ import { GetStatusResponse } from '../../../shared/gen/slipway/provisioner/v1/pr
 import {
   ChangeResult,
   ListRevisionsResponse,
-  PlanCandidateResponse,
   ProposeRevisionResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import {
   GetRolloutResponse,
   RolloutOperation,
   RolloutState,
-  StartRolloutResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import { RpcError } from '../../../shared/grpc/errors.ts';
 import { type SlipwayOptions, slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
@@ -77,7 +74,7 @@ const changeWith = (fields: object) => () => GetChangeResponse.create({ change: 
 const rolloutWith = (fields: object) => GetRolloutResponse.create({ rollout: { id: 'r1', ...fields } });
 
 const defaults: Handlers = {
-  GetStatus: () => GetStatusResponse.create({ site: 'lab', version: '0.6.0', ready: true }),
+  GetStatus: () => GetStatusResponse.create({ site: 'lab', version: '0.7.0', ready: true }),
   ProposeRevision: () => ProposeRevisionResponse.create(proposal),
   ListRevisions: () => ListRevisionsResponse.create(),
   GetRevisionFiles: () => ({
@@ -531,7 +528,6 @@ describe('the request', () => {
   });
 
   it.each([
-    ['an older provisioner', { booting: ['web-3'] }],
     ['too many nodes', { plannedAt, booting: Array<string>(100_001).fill('n') }],
     ['too many bytes', { plannedAt, booting: Array<string>(70_000).fill('n'.repeat(250)) }],
   ])('has no reviewed nodes for %s', async (_, fields) => {
@@ -540,23 +536,12 @@ describe('the request', () => {
     expect(calls.ApplyChange?.map(({ reviewed }) => reviewed)).toEqual([undefined]);
   });
 
-  it.each([
-    ['counts', { plannedAt, plan: { nodes: [web] }, leftOut: { helper: 1 } }, []],
-    [
-      'would select',
-      {
-        plan: {
-          nodes: [web, { identity: 'db-1', result: UNKNOWN, reason: 'HELPER_NOT_CALLED', selected: true }],
-        },
-      },
-      ['db-1'],
-    ],
-  ])("leaves out a helper's node that the provisioner %s", async (_, fields, skipped) => {
+  it("reports a helper's node that the provisioner leaves out", async () => {
+    const fields = { plannedAt, plan: { nodes: [web] }, leftOut: { helper: 1 } };
     const { apply, calls } = setUp({ PlanChange: () => page(fields) });
     const { out } = await apply(['--yes']);
     expect(out).toContain('leaves out 1 node that the helper configures. Use "slipway update"');
-    expect(out).not.toContain('db-1');
-    expect(calls.ApplyChange).toMatchObject([{ options: { skipped } }]);
+    expect(calls.ApplyChange).toMatchObject([{ options: { skipped: [] } }]);
   });
 
   it.each([[' '], ['two\nlines'], ['x'.repeat(201)]])('is not sent with the message %j', async (message) => {
@@ -601,18 +586,6 @@ describe('the result', () => {
       });
     },
   );
-
-  it('fails if the change ends without the results of the machines that it awaited', async () => {
-    const waiting = { rollout: '', active: true, machines: { awaited: 1 } };
-    const { apply } = setUp({
-      PlanChange: () => page({ admitted: [{ identity: 'new-1' }] }),
-      GetChange: (_, nth) => changeWith(nth < 3 ? waiting : { rollout: '' })(),
-    });
-    expect(await apply(['--yes'])).toMatchObject({
-      code: 1,
-      err: expect.stringContaining('no result for 1 waiting machine'),
-    });
-  });
 
   it('advises to apply again if the review did not show a node', async () => {
     const { apply } = setUp({ GetChange: changeWith({ leftOut: { unreviewed: 2 } }) });
@@ -749,36 +722,13 @@ The undo freezes 22 nodes: db-2, db-3 and 20 more.
   });
 });
 
-describe('with the released RPCs', () => {
+describe('after a filtered change', () => {
   const plan = { nodes: [web], updatesEnabled: true, revision: proposal.id };
-  const released: Handlers = {
+  const fleet: Handlers = {
     ListNodeRecords: () =>
       ListNodeRecordsResponse.create({ records: [{ identity: 'web-1', state: NodeState.CONFIRMED }] }),
-    PlanCandidate: () => PlanCandidateResponse.create({ plan }),
-    PublishRevision: () => ({ lateMembers: [] }),
     PlanNodes: () => PlanNodesResponse.create(plan),
-    StartRollout: () => StartRolloutResponse.create({ rollout: { id: 'r1' } }),
   };
-  const members = [
-    { name: 'gone', version: '0.4.0', state: MemberState.DOWN },
-    { name: 'b', version: '0.5.0', state: MemberState.ACTIVE },
-  ];
-
-  it.each<[string, Handlers]>([
-    [
-      'member b runs version 0.5.0',
-      { GetStatus: () => GetStatusResponse.create({ version: '0.6.0', cluster: { members } }) },
-    ],
-    ['the provisioner runs version 0.6.0', { PlanChange: () => fail(status.UNIMPLEMENTED) }],
-  ])('only a plain apply works if %s', async (problem, older) => {
-    const { run, apply, calls } = setUp({ ...released, ...older });
-    const refusal = { code: 1, out: '', err: expect.stringContaining(problem) };
-    expect(await run(['apply', '--undo', 'abcd', '--yes'])).toMatchObject(refusal);
-    expect(await apply(['--undo-on-failure', '--yes'])).toMatchObject(refusal);
-    expect(calls.PublishRevision).toBeUndefined();
-    expect(await apply(['--yes'])).toMatchObject({ code: 0 });
-    expect([calls.ApplyChange, calls.StartRollout]).toMatchObject([undefined, [{ identities: ['web-1'] }]]);
-  });
 
   it('update warns of the filtered changes since the last complete one', async () => {
     const changes = [
@@ -787,7 +737,7 @@ describe('with the released RPCs', () => {
       { id: 'complete' },
       { id: 'earlier', published: true, outOfScope: 1 },
     ];
-    const { run } = setUp({ ...released, ListChanges: () => ListChangesResponse.create({ changes }) });
+    const { run } = setUp({ ...fleet, ListChanges: () => ListChangesResponse.create({ changes }) });
     expect((await run(['update', '--all', '--dry-run'])).err).toBe(
       'warning: filters limited change staged; this update also delivers it to any selected node that lacks it\n',
     );

@@ -3,11 +3,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { expandHome } from '../../../shared/files/home.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
-import { CommandError, exitCodes, SilentExitError, UsageError } from '../../command-error.ts';
-import { provisionerWithoutChanges } from '../../connection/compat/older-provisioner.ts';
-import { isUnimplemented } from '../../connection/extra.ts';
+import { exitCodes, SilentExitError, UsageError } from '../../command-error.ts';
+import { withProvisioner } from '../../connection/connect.ts';
 import { addConnectionOptions } from '../../connection/options.ts';
-import { findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.ts';
+import { findRevision, revisionTimeout } from '../../connection/revisions.ts';
 import { hasFilter } from '../../options/node-filter.ts';
 import { jsonDocument } from '../../presentation/json/print.ts';
 import { checkLeftOutNodes, failingLeftOut } from '../../rollout/service-findings.ts';
@@ -19,11 +18,10 @@ import { defaultProfilesFile } from '../../site/profiles.ts';
 import type { Terminal } from '../../terminal.ts';
 import { askAboutSkipped, askAndApply, earlierFailure } from './approval.ts';
 import { isDirty } from './commit-order.ts';
-import { OlderRunner } from './compat/older-runner.ts';
+import { type Flags, optionsOf, withUndoDefaults } from './flags.ts';
 import { type Candidate, type Proposal, proposeCandidate, proposeUndo, readStored } from './proposal.ts';
 import { plansWithFindings, prepareReview, type Review } from './review.ts';
-import { type Context, type Flags, optionsOf, withUndoDefaults } from './runner.ts';
-import { StoredRunner } from './stored-runner.ts';
+import { ChangeRunner, type Context } from './runner.ts';
 
 const maxTitleLength = 200;
 
@@ -71,7 +69,7 @@ export function defineApply(command: Command, terminal: Terminal, args: readonly
         throw new UsageError('--undo needs the ID of a change; "slipway profiles history" lists them');
       const local =
         (flags.revision ?? flags.undo) === undefined ? await readLocal(path, terminal) : undefined;
-      await withRevisions({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
+      await withProvisioner({ ...flags, recordsWaitMs: waitMsOf(flags) }, terminal, (provisioner) =>
         run(local, { flags, args, provisioner, terminal: { ...terminal, shownWarnings: new Set() } }),
       );
     },
@@ -97,19 +95,10 @@ async function readLocal(path: string | undefined, terminal: Terminal): Promise<
 async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>): Promise<void> {
   const { flags, provisioner, terminal } = given;
   const status = await provisioner.call(provisioner.client.getStatus, {});
-  const reviewWith = async (older: string | undefined) => {
-    const runner = runnerFor(older, given);
-    const proposal = await propose(local, given);
-    const context = { ...given, runner, flags: withUndoDefaults(flags, proposal) };
-    return {
-      context,
-      review: await prepareReview(proposal, optionsOf(context.flags, proposal), status, context),
-    };
-  };
-  const { context, review } = await reviewWith(provisionerWithoutChanges(status)).catch((error: unknown) => {
-    if (!(error instanceof CommandError) || !isUnimplemented(error)) throw error;
-    return reviewWith(`the provisioner runs version ${status.version}, which does not store changes`);
-  });
+  const runner = new ChangeRunner(provisioner.call, flags, terminal);
+  const proposal = await propose(local, given);
+  const context = { ...given, runner, flags: withUndoDefaults(flags, proposal) };
+  const review = await prepareReview(proposal, optionsOf(context.flags, proposal), status, context);
   const matchesNone = review.matching === 0 && hasFilter(flags);
   if (matchesNone) terminal.err('warning: no node matches the filters, so none will be updated\n');
 
@@ -125,14 +114,6 @@ async function run(local: Candidate | undefined, given: Omit<Context, 'runner'>)
   if (error !== undefined) throw error;
   checkLeftOutNodes(leftOutFailing, flags, terminal);
   if (matchesNone) throw new SilentExitError(exitCodes.notFound);
-}
-
-function runnerFor(older: string | undefined, { flags, provisioner, terminal }: Omit<Context, 'runner'>) {
-  if (older === undefined) return new StoredRunner(provisioner.call, flags, terminal);
-  const problem = `needs version 0.6.0 or newer, but ${printable(older)}; upgrade it`;
-  if (flags.undo !== undefined) throw new CommandError(`--undo ${problem}, or go back with --revision`);
-  if (flags.undoOnFailure) throw new CommandError(`--undo-on-failure ${problem}, or leave the flag out`);
-  return new OlderRunner(provisioner, flags, terminal);
 }
 
 async function propose(

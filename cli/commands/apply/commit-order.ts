@@ -10,8 +10,9 @@ import { CommandError } from '../../command-error.ts';
 import { shortCommit } from '../../presentation/describe/revisions.ts';
 import { type Ancestry, ancestryOf } from '../../site/git/ancestry.ts';
 import { Git, GitError } from '../../site/git/run.ts';
+import type { Flags } from './flags.ts';
 import type { Proposal } from './proposal.ts';
-import type { Context, Flags } from './runner.ts';
+import type { Context } from './runner.ts';
 
 export interface CommitOrder {
   readonly siteCommit: string;
@@ -130,9 +131,8 @@ export async function recordCommit(
   { flags, provisioner, terminal }: Context,
 ): Promise<void> {
   const { directory, commit } = proposal.candidate;
-  const { id, base, requireNewerCommit } = proposal.response;
-  const isSupported = requireNewerCommit !== undefined;
-  if (proposal.publishes || !isSupported || directory === undefined || commit === '') return;
+  const { id, base } = proposal.response;
+  if (proposal.publishes || directory === undefined || commit === '') return;
   if (commit === commits?.siteCommit || !isAccepted(proposal, commits, flags)) return;
   const request = { id, base, commit, commitOnly: true, isUndo: false, stopRollouts: [] };
   await provisioner.call(revisions.publishRevision, request);

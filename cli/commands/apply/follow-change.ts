@@ -31,10 +31,10 @@ import {
 import { leftOutText, noUpdateText } from '../../rollout/left-out.ts';
 import { undoCommand, undoLines } from '../../rollout/report.ts';
 import { startedText, unstartedDocument, waitMsOf } from '../../rollout/start.ts';
+import type { Flags } from './flags.ts';
 import type { Review } from './review.ts';
 import { revertAdvice, withdrawnLines } from './review-text.ts';
-import type { Context, Flags } from './runner.ts';
-import { hasSelected } from './stored-runner.ts';
+import { type Context, hasSelected } from './runner.ts';
 
 export interface Outcome {
   readonly document: RolloutDocument;
@@ -58,7 +58,7 @@ export async function followChange(
   const { flags, terminal, runner } = context;
   const interrupt = interruptOf(terminal);
   const { proposal, selected, booting, plannedAt } = review;
-  const reviewed = plannedAt && { identities: [...selected, ...booting], plannedAt };
+  const reviewed = { identities: [...selected, ...booting], plannedAt };
   const started = await runner.start({ proposal, options, reviewed }, interrupt, (change) =>
     say(startLines(change, flags), context),
   );
@@ -76,12 +76,11 @@ export async function followChange(
   const document = {
     ...(!(isDetached && change.rollout !== '') && { leftOut }),
     ...outcome.document,
-    change: change.id || undefined,
+    change: change.id,
     published: change.published,
     machines: change.machines,
   };
-  const error =
-    outcome.error ?? resultError(change, interrupt, flags) ?? lostMachinesError(started, change, review);
+  const error = outcome.error ?? resultError(change, interrupt, flags);
   if (isDetached || change.undoneBy === '') return { document, error };
 
   say([`Change ${shortChange(change.undoneBy)} undoes change ${shortChange(change.id)}.`], context);
@@ -124,7 +123,7 @@ async function followToEnd(
     return withUndoAdvice(withoutRollout(selected, review, context), context);
   }
 
-  if (showsRollout(selected, flags)) writerOf(context)(startedText(selected.rollout));
+  if (flags.verbose) writerOf(context)(startedText(selected.rollout));
   const options = {
     json: flags.json,
     interrupt,
@@ -223,15 +222,6 @@ function resultError(
   return undefined;
 }
 
-/** A member of 0.6.0 that takes a change over erases its waiting machines, and ends it without their results. */
-function lostMachinesError(started: Change, ended: Change, { admitted }: Review): CommandError | undefined {
-  if (admitted.length === 0 || started.machines === undefined || ended.machines !== undefined)
-    return undefined;
-  return new CommandError(
-    `the change has no result for ${count(admitted.length, 'waiting machine')}; check them with "slipway status"`,
-  );
-}
-
 /** Returns the JSON document of the undo. Ctrl-C leaves it running, so that no node keeps the failed content. */
 async function followUndo(id: string, leave: AbortSignal, context: Context): Promise<RolloutDocument> {
   const { flags, provisioner, terminal, runner } = context;
@@ -265,7 +255,7 @@ async function followUndo(id: string, leave: AbortSignal, context: Context): Pro
 async function showWithdrawn(undo: string, context: Context): Promise<string[] | undefined> {
   const { flags, provisioner, terminal } = context;
   const response = await extra(provisioner.call(ChangeServiceService.listChanges, {}));
-  if (response === undefined || response instanceof CommandError) {
+  if (response instanceof CommandError) {
     terminal.err(
       'warning: cannot list the changes that the undo withdraws; see "slipway profiles history"\n',
     );
@@ -279,9 +269,7 @@ async function showWithdrawn(undo: string, context: Context): Promise<string[] |
 
 function startLines(change: Change, flags: Flags): string[] {
   const { id, revision, published } = change;
-  const lines =
-    published && showsRollout(change, flags) ? [`Published revision ${shortRevision(revision)}.`] : [];
-  if (id === '') return lines;
+  const lines = published && flags.verbose ? [`Published revision ${shortRevision(revision)}.`] : [];
   const hint = flags.detach || flags.verbose ? '' : ' It continues without this terminal; Ctrl-C stops it.';
   return [...lines, `Change ${shortChange(id)} started.${hint}`];
 }
@@ -318,7 +306,7 @@ function namesText({ first, count: total }: NodeNames): string {
 /** New machines receive a published revision even if its change was stopped. */
 function currentNote(change: Change, flags: Flags): string[] {
   const { id, published, revision, previousRevision, undoes } = change;
-  if (id === '' || !published || ['', revision].includes(previousRevision) || undoes !== '') return [];
+  if (!published || ['', revision].includes(previousRevision) || undoes !== '') return [];
   return [
     'New machines still receive the change. To undo it, run:',
     `  ${undoCommand({ undoChange: id }, flags)}`,
@@ -334,16 +322,11 @@ function leftOutOf({ leftOut }: Change, review: Review, { skipped }: ChangeOptio
   if (leftOut === undefined) return review.leftOut;
   if (skipped.length === 0) return leftOut;
   const secretMissing = Math.max(leftOut.secretMissing, review.leftOut.secretMissing);
-  return { ...leftOut, secretMissing, helper: leftOut.helper ?? review.leftOut.helper };
-}
-
-/** If the provisioner stores no change, its revision and its rollout have the only IDs. */
-function showsRollout({ id }: Change, { verbose }: Flags): boolean {
-  return verbose === true || id === '';
+  return { ...leftOut, secretMissing };
 }
 
 function adviceIdOf(change: Change, flags: Flags): string {
-  return showsRollout(change, flags) ? change.rollout : shortChange(change.id);
+  return flags.verbose ? change.rollout : shortChange(change.id);
 }
 
 function rolloutOf({ rollout }: Change, flags: Flags): Rollout {

@@ -4,9 +4,8 @@ import { ChangeApi, type ChangeSource } from '../../../client/change-api.ts';
 import { type Bundle, loadBundle, type ProfileSet } from '../../../services/provisioner/offline/profiles.ts';
 import { Change, type UndoDefaults } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import type { ProposeRevisionResponse } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
-import { CommandError } from '../../command-error.ts';
+import type { Call } from '../../connection/call.ts';
 import { fetchBundle } from '../../connection/revisions.ts';
-import type { Call } from '../../rollout/follow.ts';
 
 export interface Candidate {
   readonly bundle: Bundle;
@@ -48,18 +47,8 @@ export async function readStored(call: Call, id: string, commit: string): Promis
 
 /** @throws CommandError */
 export async function proposeCandidate(call: Call, candidate: Candidate): Promise<Proposal> {
-  const { proposal } = await new ChangeApi(call).propose(sourceOf(candidate)).catch(explainDirectorySource);
+  const { proposal } = await new ChangeApi(call).propose(sourceOf(candidate));
   return proposalOf(candidate, proposal);
-}
-
-/** The command has loaded the same files, so a provisioner misses one only if it takes a directory for a file. */
-function explainDirectorySource(cause: unknown): never {
-  if (!(cause instanceof CommandError) || !cause.message.includes('is not among the files of the revision'))
-    throw cause;
-  throw new CommandError(
-    'the provisioner does not accept a directory as a source or template; upgrade it to 0.7.0 or later, or give each file its own entry',
-    { exitCode: cause.exitCode, cause },
-  );
 }
 
 /** @param typed an ID of the change to undo, or its beginning @throws CommandError */

@@ -19,8 +19,8 @@ import type { View } from '../../presentation/text/view.ts';
 import { indented, wrap } from '../../presentation/text/wrap.ts';
 import { waitMsOf } from '../../rollout/start.ts';
 import { isDirty } from './commit-order.ts';
+import { type Flags, titleOf } from './flags.ts';
 import type { Review } from './review.ts';
-import { type Flags, titleOf } from './runner.ts';
 
 interface Layout {
   readonly isFull: boolean;

@@ -24,7 +24,6 @@ import {
 import { warnOnce } from '../../terminal.ts';
 import { type CommitOrder, commitWarning, findCommitOrder } from './commit-order.ts';
 import { type Comparison, compareWithNodes } from './comparison.ts';
-import { withoutHelperNodes } from './compat/helper-nodes.ts';
 import type { Proposal } from './proposal.ts';
 import type { ChangePlan, Context } from './runner.ts';
 
@@ -48,7 +47,7 @@ export interface Review extends ChangePlan, Comparison {
 /** Checks the filters, and plans the change. @throws CommandError */
 export async function prepareReview(
   proposal: Proposal,
-  given: ChangeOptions,
+  options: ChangeOptions,
   status: GetStatusResponse,
   context: Context,
 ): Promise<Review> {
@@ -56,10 +55,9 @@ export async function prepareReview(
   await checkFilters(proposal, context);
   for (const warning of proposal.response.warnings) warnOnce(terminal, printable(warning));
   const commits = await findCommitOrder(proposal, context);
-  const whole = await withNodeProgress(terminal, 'Planning', (report) =>
-    runner.plan(proposal, given, report),
+  const planned = await withNodeProgress(terminal, 'Planning', (report) =>
+    runner.plan(proposal, options, report),
   );
-  const { planned, options } = withoutHelperNodes(whole, given);
   const comparison = await compareWithNodes(proposal, planned, context);
   const { nodes, updatesEnabled } = planned.plan;
   const outOfScope = new Set(planned.outOfScope);

@@ -1,33 +1,27 @@
-// The interface through which `slipway apply` plans and follows a change, with a provisioner of any release.
+// Plans and follows a change that the provisioner stores and carries out.
 
-import type { WaitOptions } from '../../../client/change-api.ts';
+import { randomUUID } from 'node:crypto';
+import { ChangeApi, hasReason, UncertainChangeError, type WaitOptions } from '../../../client/change-api.ts';
 import {
+  ApplyChangeRequest,
   type Change,
-  ChangeOptions,
+  type ChangeOptions,
   type LeftOutCounts,
   type PlanChangeResponse,
   type ReviewedNodes,
 } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
+import { FleetServiceService, NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { PlanNodesResponse } from '../../../shared/gen/slipway/provisioner/v1/plan.ts';
-import { fromDuration, toDuration } from '../../../shared/grpc/time.ts';
-import { filterOf } from '../../options/node-filter.ts';
+import { shortChange } from '../../../shared/model/change-id.ts';
+import { maxRolloutRequestBytes } from '../../../shared/model/rollout-limits.ts';
+import { CommandError } from '../../command-error.ts';
+import type { Call } from '../../connection/call.ts';
 import type { ReportNodes } from '../../presentation/text/progress.ts';
 import { sumLeftOut } from '../../rollout/left-out.ts';
-import { type Provisioner, type RolloutFlags, waitMsOf } from '../../rollout/start.ts';
+import { type Provisioner, waitMsOf } from '../../rollout/start.ts';
 import type { Terminal } from '../../terminal.ts';
+import { type Flags, titleOf } from './flags.ts';
 import type { Proposal } from './proposal.ts';
-
-export interface Flags extends RolloutFlags {
-  readonly revision?: string;
-  readonly undo?: string;
-  readonly undoOnFailure?: true;
-  readonly allowBreaking?: true;
-  readonly allowDeferred?: true;
-  readonly allowOlder?: true;
-  readonly message?: string;
-  readonly full?: true;
-  readonly verbose?: true;
-}
 
 /** One run of the command. */
 export interface Context {
@@ -45,67 +39,124 @@ export interface ChangePlan extends PlanChangeResponse {
 }
 
 /** What the admin has agreed to. */
-export interface Approval {
+interface Approval {
   readonly proposal: Proposal;
   readonly options: ChangeOptions;
-  /** Undefined if the provisioner is too old to limit a change to its review. */
-  readonly reviewed: ReviewedNodes | undefined;
+  readonly reviewed: ReviewedNodes;
 }
 
-export type Signals = Pick<WaitOptions, 'interrupt' | 'leave'>;
+type Signals = Pick<WaitOptions, 'interrupt' | 'leave'>;
 
-/** The limit of `skipped` and of the reviewed nodes. */
-export const maxListedNodes = 100_000;
+/** The limit of the reviewed nodes. */
+const maxListedNodes = 100_000;
 
-/** Methods reject with a CommandError. A change has no ID if the provisioner does not store it. */
-export interface ChangeRunner {
-  plan(proposal: Proposal, options: ChangeOptions, report: ReportNodes): Promise<ChangePlan>;
+/** Methods reject with a CommandError. */
+export class ChangeRunner {
+  readonly #call: Call;
+  readonly #api: ChangeApi;
+  readonly #flags: Flags;
+  readonly #terminal: Terminal;
+
+  constructor(call: Call, flags: Flags, terminal: Terminal) {
+    this.#terminal = terminal;
+    this.#call = call;
+    this.#api = new ChangeApi(call);
+    this.#flags = flags;
+  }
+
+  async plan(proposal: Proposal, options: ChangeOptions, report: ReportNodes): Promise<ChangePlan> {
+    const { health, findings } = options.filter ?? NodeFilter.create();
+    // With these filters, the connection repeats this call until the provisioner has assessed every node.
+    if (health.length + findings.length > 0)
+      await this.#call(FleetServiceService.getFleetTotals, {
+        filter: NodeFilter.create({ health, findings }),
+      });
+    const request = { revision: proposal.response.id, options, full: this.#flags.full === true };
+    const pages = [];
+    for await (const page of this.#api.plan(proposal.source, request)) {
+      pages.push(page);
+      report((page.plan?.nodes.length ?? 0) + page.omitted, page.plan?.total);
+    }
+    return joinPages(pages);
+  }
+
   /**
    * Applies the proposal, and returns once the change has selected its nodes or has ended.
    *
    * @param interrupt stops the change when it is aborted
    * @param onStarted is called once the revision is current
    */
-  start(approval: Approval, interrupt: AbortSignal, onStarted: (change: Change) => void): Promise<Change>;
-  stop(change: Change): Promise<unknown>;
-  /** Polls the change until `isDone` accepts it. A change that is not stored is returned as it is. */
-  until(change: Change, isDone: (change: Change) => boolean, signals: Signals): Promise<Change>;
+  async start(
+    approval: Approval,
+    interrupt: AbortSignal,
+    onStarted: (change: Change) => void,
+  ): Promise<Change> {
+    const request = requestOf(approval, this.#flags);
+    if (request.reviewed === undefined)
+      this.#terminal.err(
+        'warning: the review has too many nodes to send, so the change updates every outdated node in its scope\n',
+      );
+    const wait = { maxOutageMs: waitMsOf(this.#flags), interrupt };
+    const change = await this.#api.apply(approval.proposal.source, request, wait).catch((error: unknown) => {
+      if (error instanceof UncertainChangeError)
+        throw withAdvice(
+          error.cause,
+          `If the provisioner has received change ${shortChange(request.id)}, it continues.`,
+        );
+      if (!interrupt.aborted || !hasReason(error, 'CHANGE_NOT_FOUND')) throw error;
+      throw new CommandError('interrupted; "slipway profiles history" shows whether the change has started');
+    });
+    onStarted(change);
+    return await this.until(change, hasSelected, { interrupt });
+  }
+
+  stop({ id }: Change): Promise<unknown> {
+    return this.#api.stop(id);
+  }
+
+  /** Polls the change until `isDone` accepts it. Retries an outage for up to --wait, because it may be a restart. */
+  async until({ id }: Change, isDone: (change: Change) => boolean, signals: Signals): Promise<Change> {
+    try {
+      return await this.#api.until(id, isDone, { maxOutageMs: waitMsOf(this.#flags), ...signals });
+    } catch (error) {
+      throw withAdvice(error, `Change ${shortChange(id)} continues in the provisioner.`);
+    }
+  }
 }
 
-/** Returns the title to send. Without one, the provisioner describes the change. */
-export function titleOf({ candidate }: Proposal, { message }: Flags): string | undefined {
-  return message ?? candidate.subject;
+/** Returns true once a change has a rollout, waits only for machines, or has ended. */
+export function hasSelected({ rollout, machines, active }: Change): boolean {
+  return rollout !== '' || Boolean(machines?.awaited) || !active;
 }
 
-/** Gives an undo the pace of its change, unless the flags set another. */
-export function withUndoDefaults(flags: Flags, { undo }: Proposal): Flags {
-  if (undo?.defaults === undefined) return flags;
-  const { batchSize, batchPercent, wait } = undo.defaults;
-  const batch = batchPercent > 0 ? { percent: batchPercent } : { nodes: batchSize };
-  return { batch, ...(wait && { wait: fromDuration(wait) }), ...flags };
+/** Omits the reviewed nodes if the provisioner would refuse so many. It then selects the nodes by the scope alone. */
+function requestOf({ proposal, options, reviewed }: Approval, flags: Flags): ApplyChangeRequest {
+  const { id: revision, base } = proposal.response;
+  const { commit, author } = proposal.candidate;
+  const isUndo = flags.revision !== undefined;
+  const request = {
+    id: randomUUID(),
+    revision,
+    base,
+    commit,
+    isUndo,
+    options,
+    title: titleOf(proposal, flags),
+    author,
+  };
+  if (reviewed.identities.length > maxListedNodes) return request;
+  const limited = { ...request, reviewed };
+  return ApplyChangeRequest.encode(limited).finish().length > maxRolloutRequestBytes ? request : limited;
 }
 
-/** Converts the flags. The provisioner has the same defaults as the command. */
-export function optionsOf(flags: Flags, { undo }: Proposal): ChangeOptions {
-  const { batch } = flags;
-  return ChangeOptions.create({
-    filter: filterOf(flags),
-    from: flags.from ?? '',
-    batchSize: batch !== undefined && 'nodes' in batch ? batch.nodes : 0,
-    batchPercent: batch !== undefined && 'percent' in batch ? batch.percent : 0,
-    maxFailures: flags.maxFailures ?? 0,
-    wait: toDuration(waitMsOf(flags)),
-    force: flags.force === true,
-    allowRemoval: flags.allowRemoval === true,
-    allowBreaking: flags.allowBreaking === true,
-    allowDeferred: flags.allowDeferred,
-    undoOnFailure: flags.undoOnFailure === true,
-    undo: undo?.change.id ?? '',
-  });
+function withAdvice(error: unknown, state: string): unknown {
+  if (!(error instanceof CommandError)) return error;
+  const advice = `${state} To see its result, run "slipway profiles history".`;
+  return new CommandError(`${error.message}\n${advice}`, { exitCode: error.exitCode });
 }
 
 /** Joins the lists of the pages, and adds up their numbers. */
-export function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
+function joinPages(pages: readonly PlanChangeResponse[]): ChangePlan {
   const last = pages.at(-1)?.plan ?? PlanNodesResponse.create();
   return {
     plan: { ...last, nodes: pages.flatMap(({ plan }) => plan?.nodes ?? []) },

@@ -56,9 +56,15 @@ test('waits for an unreachable service unless it is skipped', () => {
   });
 });
 
-test('only warns about a member that is down, and about older releases', () => {
-  const warning = { problems: [], unchecked: [expect.any(String)] };
-  for (const state of [DOWN, OLDER_RELEASE])
-    expect(check('switch', { state, trusted: [] }, false)).toEqual(warning);
-  expect(checkServices(undefined, { ...site, step: 'switch' })).toEqual(warning);
+test('only warns about a member that is down', () => {
+  expect(check('switch', { state: DOWN, trusted: [] }, false)).toEqual({
+    problems: [],
+    unchecked: [expect.any(String)],
+  });
+});
+
+test('waits for a service whose report has any other state, unless it is skipped', () => {
+  const service = { state: OLDER_RELEASE, trusted: [] };
+  expect(check('switch', service, false)).toEqual({ problems: [expect.any(String)], unchecked: [] });
+  expect(check('switch', service, true)).toEqual({ problems: [], unchecked: [expect.any(String)] });
 });

@@ -6,7 +6,7 @@
 // - before the drop, it must no longer present a certificate from the old one, as a server or as a client;
 // - before the end, it must no longer trust the old one.
 //
-// A member that is down causes only a warning. A service that cannot be reached delays the step, unless the operator
+// A member that is down causes only a warning. Any other service without a report delays the step, unless the operator
 // passes --skip-unreachable.
 
 import {
@@ -33,23 +33,15 @@ export interface ServiceCheck {
   readonly unchecked: string[];
 }
 
-/** @param services undefined if the provisioner's release cannot list them */
-export function checkServices(
-  services: readonly ServiceAuthorities[] | undefined,
-  expected: Expectation,
-): ServiceCheck {
-  if (services === undefined)
-    return {
-      problems: [],
-      unchecked: ['the provisioner runs an older release, which cannot check discovery'],
-    };
+export function checkServices(services: readonly ServiceAuthorities[], expected: Expectation): ServiceCheck {
   const check: ServiceCheck = { problems: [], unchecked: [] };
   for (const service of services) {
     const name = nameOf(service);
     const lag = lagOf(service, expected);
     const gap = gapOf(service);
+    const maySkip = service.state === ServiceReportState.DOWN || expected.skipUnreachable;
     if (lag !== undefined) check.problems.push(`${name} ${lag}`);
-    else if (service.state === ServiceReportState.UNREACHABLE && !expected.skipUnreachable)
+    else if (gap !== undefined && !maySkip)
       check.problems.push(`${name} ${gap}. Start it with the current files, or pass --skip-unreachable`);
     else if (gap !== undefined) check.unchecked.push(`${name} ${gap}`);
   }
@@ -76,12 +68,12 @@ function gapOf({ state, error }: ServiceAuthorities): string | undefined {
   switch (state) {
     case ServiceReportState.REPORTED:
       return undefined;
-    case ServiceReportState.OLDER_RELEASE:
-      return 'runs an older release, which allows only a partial check';
     case ServiceReportState.DOWN:
       return 'is down';
-    default:
+    case ServiceReportState.UNREACHABLE:
       return `cannot be reached: ${error}`;
+    default:
+      return 'has not reported its CAs';
   }
 }
 

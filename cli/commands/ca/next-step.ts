@@ -31,8 +31,6 @@ export interface SiteState {
 export interface LaggingNode {
   readonly record: NodeRecord;
   readonly why: string;
-  /** True if it lacks a CA statement, and its agent cannot fetch one. */
-  readonly needsVisit: boolean;
 }
 
 export type Decision =
@@ -92,8 +90,7 @@ function laggingNodes(site: SiteState, records: readonly NodeRecord[]): LaggingN
   return records.flatMap((record) => {
     const lack = reasons.get(record.identity);
     const why = [lack && `CA statement: ${lack}`, certificateLag(record, site)].filter(Boolean).join('; ');
-    // Agents began to report their files in the release in which they began to fetch statements.
-    return why ? { record, why, needsVisit: lack !== undefined && !record.installation?.reported } : [];
+    return why ? { record, why } : [];
   });
 }
 

@@ -91,7 +91,7 @@ export function filesToCopy(site: string, cas: readonly CaKind[]): string[] {
   ];
 }
 
-/** Lists the copies of the approvals, which one provisioner needs to repair an older store. */
+/** Lists the copies of the approvals, which one provisioner needs to repair a restored store. */
 export function approvalsToCopy(site: string, cas: readonly CaKind[]): string[] {
   const paths = approvedCas.filter((ca) => cas.includes(ca)).map((ca) => `  ${approvalFileOf(site, ca)}`);
   if (paths.length === 0) return [];
@@ -116,15 +116,6 @@ export function nodeTable(nodes: readonly LaggingNode[], view: View): string[] {
   return [
     ...table(columns, rows, view),
     ...(nodes.length > rows.length ? [`and ${nodes.length - rows.length} more`] : []),
-  ];
-}
-
-/** Warns about the nodes that would not recover by themselves if a rotation of the site CA skipped them. */
-export function skipWarnings(nodes: readonly LaggingNode[]): string[] {
-  const names = nodes.flatMap(({ needsVisit, record }) => (needsVisit ? record.identity : [])).join(', ');
-  if (names === '') return [];
-  return [
-    `warning: agents of 0.3.0 or older cannot fetch CA statements, and these nodes may have one: ${names}. If such a node misses the new CA, set "ca" in its settings to a file with that CA, and restart its agent.`,
   ];
 }
 

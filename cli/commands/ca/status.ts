@@ -30,7 +30,7 @@ interface Options extends ConnectionOptions, FilterOptions, StatementsChoice {
 
 export const statementReasons = {
   PENDING: 'has not received it yet',
-  NOT_REPORTING: 'cannot receive it: not configured, not enrolled, or an older agent',
+  NOT_REPORTING: 'cannot receive it: not configured, or not enrolled',
   OTHER_CAS: 'trusts other CAs, and would accept no statement in the file',
 } as const;
 

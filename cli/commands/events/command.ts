@@ -8,7 +8,7 @@ import {
   type LogPosition,
 } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
-import { auditTypes, isOperatorAction } from '../../connection/audit.ts';
+import { auditEventTypes, isOperatorAction } from '../../connection/audit.ts';
 import { withEvents } from '../../connection/connect.ts';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
 import { enumListParser } from '../../options/enum-option.ts';
@@ -72,7 +72,7 @@ export function defineEvents(command: Command, terminal: Terminal): void {
   addConnectionOptions(command, 'provisioner').action(async (options: Options) => {
     await withEvents(options, terminal, async (connection) => {
       const filter = filterOf(options);
-      if (options.audit && filter.types.length === 0) filter.types = await auditTypes(connection);
+      if (options.audit && filter.types.length === 0) filter.types = [...auditEventTypes];
       const keep = options.audit && isOperatorAction;
       const start = options.since ? await startAt(connection, options.since) : startOf(options);
       const json = options.json === true;

@@ -4,6 +4,7 @@ import {
   AllowRebindResponse,
   BindingState,
   ForgetIdentityResponse,
+  NodeRemains,
   RetireIdentityResponse,
 } from '../../../shared/gen/slipway/provisioner/v1/identity.ts';
 import { toDuration } from '../../../shared/grpc/time.ts';
@@ -38,9 +39,8 @@ export async function retire(
         type: 'RetireIdentityResponse',
         codec: RetireIdentityResponse,
         send: (request) => call(client.retireIdentity, request),
-        describe: ({ remains }, { identity }) =>
-          `Retired ${identity}.${remains ? '' : ' Its delivered credentials stay valid until they expire.'}`,
-        details: ({ remains }, { identity }) =>
+        describe: (_, { identity }) => `Retired ${identity}.`,
+        details: ({ remains = NodeRemains.create() }, { identity }) =>
           remainsLines(identity, remains, describedTokens, commandsFor(options)),
       },
       options,
@@ -81,7 +81,7 @@ export function forget(
         send: (request) => call(client.forgetIdentity, request),
         describe: (_, { identity }) =>
           `Forgot ${identity}. Any machine in provisioning mode with a valid token can take the name.`,
-        details: ({ remains }, { identity }) =>
+        details: ({ remains = NodeRemains.create() }, { identity }) =>
           remainsLines(identity, remains, new Set(), commandsFor(options)),
       },
       options,

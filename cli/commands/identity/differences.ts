@@ -33,14 +33,9 @@ export interface Differences {
 /** A report names no more nodes for one difference. */
 export const maxNamed = 20;
 
-/**
- * Only warns if a part is unavailable, because the operator must still be able to open the site.
- *
- * @param isSupported false if a provisioner is too old to compare its nodes
- */
+/** Only warns if a part is unavailable, because the operator must still be able to open the site. */
 export async function findDifferences(
   connection: IdentityConnection,
-  isSupported: boolean,
   terminal: Terminal,
 ): Promise<Differences> {
   const { machines, unavailable } = await listPending(connection, terminal);
@@ -48,9 +43,8 @@ export async function findDifferences(
     ({ refusal, boundKey }) => boundKey || (refusal && isOfEnrolledNode(refusal)),
   );
   const fleet = { ...connection, client: FleetServiceService };
-  const health = isSupported ? await fleetHealth(fleet, NodeFilter.create()) : undefined;
-  const gaps =
-    health instanceof CommandError ? [health.message] : (health?.unavailable ?? ['a provisioner is too old']);
+  const health = await fleetHealth(fleet, NodeFilter.create());
+  const gaps = health instanceof CommandError ? [health.message] : health.unavailable;
   for (const why of gaps) terminal.err(`warning: cannot compare all nodes: ${printable(why)}\n`);
   const groups = listed(health)?.findings ?? [];
   const newer = await withFinding(connection, groups, 'CONTENT_UNKNOWN');

@@ -9,7 +9,6 @@ import { isOfEnrolledNode } from '../../../shared/model/empty-store.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';
 import { confirm } from '../../confirm.ts';
-import { comparesNodes } from '../../connection/compat/older-provisioner.ts';
 import { withIdentities } from '../../connection/connect.ts';
 import { commandsFor } from '../../connection/options.ts';
 import { labelSite } from '../../connection/site-label.ts';
@@ -38,9 +37,8 @@ export async function open(options: OpenOptions, terminal: Terminal): Promise<vo
       : await reportRestore(connection, status, options, terminal);
     if (needsDecision && terminal.ask !== undefined && !options.yes)
       await confirm({ action: 'open enrolment', site: labelSite(status.site, connection) }, terminal);
-    // The report replaces the provisioner's demand for a publication, unless that is all that protects the nodes.
-    const keepRevision = options.keepRevision ?? comparesNodes(status);
-    return await connection.call(connection.client.openEnrolment, { keepRevision });
+    // The report replaces the provisioner's demand for a publication.
+    return await connection.call(connection.client.openEnrolment, { keepRevision: true });
   });
   if (options.json)
     await printJson(
@@ -62,7 +60,7 @@ async function reportRestore(
   const { nodeKeys, profiles, siteProblems } = status;
   const isClosed = nodeKeys?.enrolmentClosed === true;
   if (!isClosed && !siteProblems?.problems.some(({ kind }) => differenceKinds.includes(kind))) return false;
-  const differences = await findDifferences(connection, comparesNodes(status), terminal);
+  const differences = await findDifferences(connection, terminal);
   const site = {
     isClosed,
     isPublishing: profiles?.publication !== undefined,
@@ -79,7 +77,7 @@ async function warnIfStoreIsLost(
   { nodeKeys }: GetStatusResponse,
   terminal: Terminal,
 ): Promise<boolean> {
-  // The status lags behind discovery's refusals by a few seconds, and an older provisioner's lacks storeIsLost.
+  // The status lags behind discovery's refusals by a few seconds.
   const { machines } = await listPending(connection, terminal);
   const enrolled = machines.filter(({ refusal }) => refusal !== undefined && isOfEnrolledNode(refusal));
   if (!nodeKeys?.storeIsLost && enrolled.length === 0) return false;

@@ -22,7 +22,3 @@ test('gives each part its next step, and describes a shared token once', () => {
   expect(text).toMatch(/3 more machines, until 2030-01-07.*\n.*slipway token revoke ab12 --context eu$/);
   expect(remainsLines('web2', remains, described, commandOf).join()).not.toContain('ab12');
 });
-
-test('adds nothing for a provisioner before 0.6.0', () => {
-  expect(remainsLines('web1', undefined, new Set(), commandOf)).toEqual([]);
-});

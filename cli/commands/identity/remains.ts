@@ -8,16 +8,14 @@ import type { CommandOf } from '../../connection/options.ts';
 /**
  * Returns indented lines that are not escaped for a terminal.
  *
- * @param remains undefined if the provisioner is older than 0.6.0
  * @param describedTokens the fingerprints that earlier nodes have shown, to which this one's is added
  */
 export function remainsLines(
   identity: string,
-  remains: NodeRemains | undefined,
+  remains: NodeRemains,
   describedTokens: Set<string>,
   commandOf: CommandOf,
 ): string[] {
-  if (remains === undefined) return [];
   const { sharedSecrets, token, unchecked } = remains;
   const lines = [...credentialLines(remains), ...secretLines(identity, remains, commandOf)];
   if (sharedSecrets.length > 0)

@@ -41,7 +41,6 @@ import { connectionsTo, siteRevocations } from '../../site/revocations.ts';
 import { readReportAddress, readSettings } from '../../site/settings.ts';
 import { noteThatSiteRuns } from '../../site/stored-revocations.ts';
 import type { Terminal } from '../../terminal.ts';
-import { describeFailure } from './known.ts';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.ts';
 import { recordAtProvisioner } from './record.ts';
 
@@ -174,7 +173,7 @@ async function record(
     const isIgnored = ignored.some(({ certificate }) => certificate.raw.equals(raw));
     return isIgnored ? 'its tls.ca or tls.roles does not accept the certificate' : undefined;
   } catch (error) {
-    return describeFailure(error);
+    return messageOf(error);
   }
 }
 

@@ -1,11 +1,10 @@
 // Combines the certificates in a site's files with those that the provisioner lists.
 
-import { status } from '@grpc/grpc-js';
 import { messageOf } from '../../../shared/errors.ts';
 import type { ListOperatorsResponse } from '../../../shared/gen/slipway/provisioner/v1/operators.ts';
 import { holderName } from '../../../shared/grpc/server/peer-name.ts';
 import { buildCertificatePath, containsAuthority } from '../../../shared/tls/certificate-chain.ts';
-import { type OperatorConnection, statusOf } from '../../connection/first-connection.ts';
+import type { OperatorConnection } from '../../connection/first-connection.ts';
 import { certificatesIn, type Holder, type OperatorSite } from '../../site/operators.ts';
 
 export interface KnownCertificate {
@@ -30,16 +29,9 @@ export function fetchListing({ client, call }: OperatorConnection): Promise<List
   return call(client.listOperators, {}).catch((error: unknown) => ({ certificates: [], gaps: [], error }));
 }
 
-/** Returns why the provisioner has not listed or recorded certificates. */
-export function describeFailure(error: unknown): string {
-  return statusOf(error) === status.UNIMPLEMENTED
-    ? 'a provisioner before 0.6.0 keeps no list of certificates'
-    : messageOf(error);
-}
-
 /** Returns each reason why the listing may lack certificates. */
 export function gapsOf({ gaps, error }: Listing): string[] {
-  return error === undefined ? gaps : [describeFailure(error)];
+  return error === undefined ? gaps : [messageOf(error)];
 }
 
 /** Describes a certificate from a file. The state ignores revocations. */

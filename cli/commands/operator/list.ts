@@ -16,7 +16,7 @@ import type { SiteChoice } from '../../site/find.ts';
 import { connectedSite, holdersOf, isPerson } from '../../site/operators.ts';
 import { connectionsTo, type FoundRevocations, readRevocations } from '../../site/revocations.ts';
 import type { Terminal } from '../../terminal.ts';
-import { combine, describeFailure, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
+import { combine, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
 import { fetchLiveTokens, type LiveTokens, liveTokenLines } from './live-tokens.ts';
 import { recordAtProvisioner } from './record.ts';
 
@@ -74,9 +74,7 @@ export async function listOperators(options: ListOptions, terminal: Terminal): P
   );
   if (site && isServed && listing.error === undefined)
     await recordAtProvisioner(site.directory, unlisted, connections(), terminal).catch((error: unknown) =>
-      warn(
-        `the provisioner has not recorded the certificates in ${site.directory}: ${describeFailure(error)}`,
-      ),
+      warn(`the provisioner has not recorded the certificates in ${site.directory}: ${messageOf(error)}`),
     );
 
   const inFiles = holders.map((each) => fromFile(each, site, terminal.now()));

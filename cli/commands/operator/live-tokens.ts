@@ -26,8 +26,6 @@ export async function fetchLiveTokens(connection: OperatorConnection, now: Date)
     return { tokens: all.filter((each) => tokenState(each, now.getTime()) === 'valid') };
   } catch (error) {
     const code = statusOf(error);
-    // Such a provisioner has issued no token.
-    if (code === status.UNIMPLEMENTED) return { tokens: [] };
     return {
       tokens: [],
       whyUnknown: code === status.PERMISSION_DENIED ? 'only an admin can list them' : messageOf(error),

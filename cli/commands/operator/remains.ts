@@ -105,8 +105,9 @@ function canStillAct({ state, catchUpUntil }: Rollout, now: Date): boolean {
 }
 
 function unchecked(subject: string): (error: unknown) => string[] {
-  // An older provisioner, or a site that does not publish, has none.
-  const absent = [status.UNIMPLEMENTED, status.FAILED_PRECONDITION];
+  // A site that does not publish has no changes.
   return (error) =>
-    absent.includes(statusOf(error)) ? [] : [`The ${subject} were not checked: ${messageOf(error)}`];
+    statusOf(error) === status.FAILED_PRECONDITION
+      ? []
+      : [`The ${subject} were not checked: ${messageOf(error)}`];
 }

@@ -63,7 +63,7 @@ export async function revokeOperator(who: string, options: RevokeOptions, termin
   }
   for (const path of files) {
     await listInFile(path, selection, terminal.now()).then(
-      () => say(`Listed in ${path}. Services of version 0.4.0 or newer that read this file enforce it.`),
+      () => say(`Listed in ${path}. Services that read this file enforce it.`),
       (error: unknown) => unconfirmed.push(`revoked_tokens: ${messageOf(error)}`),
     );
   }
@@ -115,9 +115,7 @@ async function revokeAtProvisioner(
   const reach = await revokeKeys(connection, selection, ownKey).catch((error: Error) => {
     const code = statusOf(error);
     if (!site?.revocationFiles.length || !outages.includes(code)) throw error;
-    const why =
-      code === status.UNIMPLEMENTED ? 'the provisioner is too old to enforce it; upgrade it' : error.message;
-    return { enforcedBy: [], unconfirmed: [`the services: ${why}`] };
+    return { enforcedBy: [], unconfirmed: [`the services: ${error.message}`] };
   });
   const remains =
     reach.enforcedBy.length === 0

@@ -1,7 +1,6 @@
 // Resolves the argument of `slipway operator revoke` to keys.
 
 import { existsSync } from 'node:fs';
-import { status } from '@grpc/grpc-js';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { parseCertificates } from '../../../shared/tls/certificate-chain.ts';
@@ -9,7 +8,6 @@ import { resolveOperatorName } from '../../../shared/tls/site-admin.ts';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
 import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
 import { parseAccessFile } from '../../connection/access-file.ts';
-import { statusOf } from '../../connection/first-connection.ts';
 import { readText } from '../../files/read.ts';
 import { holderOf, type OperatorSite } from '../../site/operators.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -64,9 +62,8 @@ function selectionOf(who: string, certificates: readonly KnownCertificate[], isB
 }
 
 function unknownName(who: string, { site, listing }: Sources): unknown {
-  const isTooOld = statusOf(listing.error) === status.UNIMPLEMENTED;
   // Without the site's files, only the provisioner could have known the name.
-  if (site === undefined && listing.error !== undefined && !isTooOld) return listing.error;
+  if (site === undefined && listing.error !== undefined) return listing.error;
   const places = site
     ? `a name in ${site.directory} or at the provisioner`
     : 'a name that the provisioner knows';

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
-import { ChangeResult, Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import { ChangeResult } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import { fromNoon, hostileTitle, plainView } from '../../../test/support/views.ts';
-import { historyLines, revisionAsChange } from './history-lines.ts';
+import { historyLines } from './history-lines.ts';
 
 const applied = { revision: '0123456789abcdef', startedBy: 'ann', startedAt: fromNoon(-60) };
 const narrow = { ...plainView, columns: 80 };
@@ -48,12 +48,4 @@ test('escapes the title and the author', () => {
     plainView,
   );
   expect(row).toBe(`c   ${shown}  ${shown} (applied by ci)`);
-});
-
-test('lists the revisions of a provisioner that has no changes', () => {
-  const revision = Revision.create({ id: applied.revision, publishedBy: 'ann', publishedAt: fromNoon(-60) });
-  expect(historyLines([revisionAsChange(revision)], plainView)).toEqual([
-    'ID        TITLE              AUTHOR  AGE',
-    '01234567  Revision 01234567  ann     1 min',
-  ]);
 });

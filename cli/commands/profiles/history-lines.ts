@@ -1,9 +1,7 @@
 // Formats the table of `slipway profiles history`.
 
-import { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
-import type { Revision } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
+import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import { shortChange } from '../../../shared/model/change-id.ts';
-import { shortRevision } from '../../../shared/model/profiles-revision.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import {
   changeAuthor,
@@ -38,10 +36,4 @@ export function historyLines(newestFirst: readonly Change[], view: View, verbose
     notes: verbose ? [changeIds(change)] : [],
   }));
   return tableWithNotes(columns, rows, view);
-}
-
-/** A provisioner before 0.6.0 lists only its revisions. */
-export function revisionAsChange({ id, publishedBy, publishedAt, commit }: Revision): Change {
-  const title = `Revision ${shortRevision(id)}`;
-  return Change.create({ id, title, revision: id, startedBy: publishedBy, startedAt: publishedAt, commit });
 }

@@ -6,19 +6,19 @@ import type { Command } from 'commander';
 import { bundleProblem } from '../../../services/provisioner/offline/profiles.ts';
 import { messageOf } from '../../../shared/errors.ts';
 import { expandHome } from '../../../shared/files/home.ts';
+import { ChangeServiceService } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';
 import { Revision, RevisionServiceService } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import { shortRevision } from '../../../shared/model/profiles-revision.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';
 import { CommandError, UsageError } from '../../command-error.ts';
-import { listChanges } from '../../connection/changes.ts';
-import type { Connection } from '../../connection/connect.ts';
+import { type Connection, withProvisioner } from '../../connection/connect.ts';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
-import { fetchBundle, findRevision, revisionTimeout, withRevisions } from '../../connection/revisions.ts';
+import { fetchBundle, findRevision, revisionTimeout } from '../../connection/revisions.ts';
 import { jsonDocument } from '../../presentation/json/print.ts';
 import { viewOf } from '../../presentation/text/view.ts';
 import type { Terminal } from '../../terminal.ts';
-import { historyLines, revisionAsChange } from './history-lines.ts';
+import { historyLines } from './history-lines.ts';
 
 interface Options extends ConnectionOptions {
   readonly revision?: string;
@@ -33,7 +33,7 @@ export function addRevisionCommands(profiles: Command, terminal: Terminal): void
     .option('-v, --verbose', 'also show the revision, the commit and the rollout of each change')
     .option('--json', 'print JSON');
   addConnectionOptions(history, 'provisioner').action((options: Options) =>
-    withRevisions(options, terminal, (connection) => listHistory(connection, options, terminal)),
+    withProvisioner(options, terminal, (connection) => listHistory(connection, options, terminal)),
   );
   const exported = profiles
     .command('export')
@@ -42,7 +42,7 @@ export function addRevisionCommands(profiles: Command, terminal: Terminal): void
     .option('--revision <ID>', 'the ID of a change, a revision or a commit (default: the current revision)');
   addConnectionOptions(exported, 'provisioner', revisionTimeout).action(
     (directory: string, options: Options) =>
-      withRevisions(options, terminal, (connection) =>
+      withProvisioner(options, terminal, (connection) =>
         exportFiles(connection, expandHome(directory, terminal.env), options, terminal),
       ),
   );
@@ -54,17 +54,17 @@ async function listHistory(
   terminal: Terminal,
 ): Promise<void> {
   const { revisions } = await connection.call(RevisionServiceService.listRevisions, {});
-  const changes = (await listChanges(connection))?.changes;
+  const { changes } = await connection.call(ChangeServiceService.listChanges, {});
   if (json) {
     const { toDocument } = await import('../../presentation/json/document.ts');
     const documents = revisions.map((revision) => {
-      const { title, author } = changes?.find(({ id }) => id === revision.change) ?? {};
+      const { title, author } = changes.find(({ id }) => id === revision.change) ?? {};
       return { ...toDocument('slipway.provisioner.v1.Revision', Revision, revision), title, author };
     });
     return terminal.out(jsonDocument({ revisions: documents }));
   }
   if (revisions.length === 0) return terminal.err('no revision has been published; run "slipway apply"\n');
-  const lines = historyLines(changes ?? revisions.map(revisionAsChange), viewOf(terminal), verbose);
+  const lines = historyLines(changes, viewOf(terminal), verbose);
   terminal.out(`${lines.join('\n')}\n`);
 }
 

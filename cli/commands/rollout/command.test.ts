@@ -50,16 +50,19 @@ const bad = Change.create({
   machines: { failed: 1, failures: [{ identity: 'web-1', reason: 'ACTIVATION_FAILED', message: 'exit 1' }] },
 });
 
-/** Answers in place of a provisioner. Without `changes`, it is too old to have them. */
+/** Answers in place of a provisioner. Without `changes`, it does not publish its profiles. */
 function setUp(changes?: readonly Change[]) {
   const rollouts = [update, restart];
   const written: string[] = [];
-  const fail = (code: status): never => {
-    throw new RpcError(code, 'the cause');
+  const fail = (code: status, reason = ''): never => {
+    throw new RpcError(code, 'the cause', { reason });
   };
   const getChange = (id: string) => {
     const named = (each: Change) => [each.id, each.revision].some((name) => name.startsWith(id));
-    return { change: (changes ?? fail(status.UNIMPLEMENTED)).find(named) ?? fail(status.NOT_FOUND) };
+    return {
+      change:
+        (changes ?? fail(status.FAILED_PRECONDITION, 'PUBLISHING_OFF')).find(named) ?? fail(status.NOT_FOUND),
+    };
   };
   const getRollout = (id: string) => {
     const code = id.length === update.id.length ? status.NOT_FOUND : status.INVALID_ARGUMENT;

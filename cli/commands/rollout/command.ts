@@ -14,7 +14,9 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import { shortChange } from '../../../shared/model/change-id.ts';
 import { CommandError, exitCodes, SilentExitError } from '../../command-error.ts';
+import type { Call } from '../../connection/call.ts';
 import { listChanges, type Resolved, resolveId } from '../../connection/changes.ts';
+import { withProvisioner } from '../../connection/connect.ts';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
 import { changeName } from '../../presentation/describe/changes.ts';
 import { jsonDocument, printJson } from '../../presentation/json/print.ts';
@@ -22,7 +24,6 @@ import { enumName } from '../../presentation/text/enum-name.ts';
 import { viewOf } from '../../presentation/text/view.ts';
 import {
   allowAbsentHelp,
-  type Call,
   checkEnd,
   type EndFlags,
   type FollowOptions,
@@ -31,7 +32,6 @@ import {
   showProgress,
   showSummary,
   textOutput,
-  withRollouts,
 } from '../../rollout/follow.ts';
 import type { Terminal } from '../../terminal.ts';
 import { headingLines, listItems, listLines, resultLines } from './lines.ts';
@@ -75,7 +75,7 @@ export function defineRollout(command: Command, terminal: Terminal): void {
     if (action !== list) subcommand.addHelpText('after', idHelp);
     return addConnectionOptions(subcommand.option('--json', 'print JSON'), 'provisioner').action(() => {
       const options = subcommand.opts<Options>();
-      return withRollouts(options, terminal, ({ call }) =>
+      return withProvisioner(options, terminal, ({ call }) =>
         action(call, subcommand.args[0] ?? '', options, terminal),
       );
     });
@@ -126,11 +126,8 @@ const stop: Action = async (call, id, options, terminal) => {
   // A change that runs may have no rollout yet, or may wait for machines after it.
   if (item.change?.active) await call(changes.stopChange, { id: item.change.id });
   else if (item.rollout) await call(rollouts.stopRollout, { id: item.rollout.id });
-  if (options.abandon && item.rollout) {
-    const { abandoned } = await call(rollouts.stopRollout, { id: item.rollout.id, abandon: true });
-    if (!abandoned)
-      throw new CommandError('cannot abandon the rollout: the provisioner is too old; upgrade it');
-  }
+  if (options.abandon && item.rollout)
+    await call(rollouts.stopRollout, { id: item.rollout.id, abandon: true });
   await report(call, item, { json: options.json, connection: options }, terminal);
 };
 

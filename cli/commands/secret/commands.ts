@@ -17,8 +17,8 @@ import {
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';
 import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { withSecrets } from '../../connection/connect.ts';
 import { addConnectionOptions, type ConnectionOptions } from '../../connection/options.ts';
-import { withSecrets } from '../../connection/secrets.ts';
 import { peek } from '../../files/streams.ts';
 import { identityOf } from '../../options/node-values.ts';
 import { jsonDocument } from '../../presentation/json/print.ts';

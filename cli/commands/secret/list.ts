@@ -8,8 +8,8 @@ import {
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';
 import { CommandError, exitCodes } from '../../command-error.ts';
+import { withSecrets } from '../../connection/connect.ts';
 import type { ConnectionOptions } from '../../connection/options.ts';
-import { withSecrets } from '../../connection/secrets.ts';
 import { printJson } from '../../presentation/json/print.ts';
 import { type Column, table } from '../../presentation/text/table.ts';
 import { formatRoughSpan } from '../../presentation/text/time.ts';

@@ -6,8 +6,9 @@ import { RpcError } from '../../../shared/grpc/errors.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { sha256Pattern } from '../../../shared/trust/stored-revocations.ts';
 import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { withTokens } from '../../connection/connect.ts';
 import type { ConnectionOptions } from '../../connection/options.ts';
-import { fetchTokens, type TokenConnection, withTokens } from '../../connection/tokens.ts';
+import { fetchTokens, type TokenConnection } from '../../connection/tokens.ts';
 import { printJson } from '../../presentation/json/print.ts';
 import type { Terminal } from '../../terminal.ts';
 

@@ -6,8 +6,9 @@ import { TokenServiceService } from '../../../shared/gen/slipway/provisioner/v1/
 import { toDuration } from '../../../shared/grpc/time.ts';
 import { type LimitedTokenTerms, mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.ts';
 import { CommandError, exitCodes, UsageError } from '../../command-error.ts';
+import { withTokens } from '../../connection/connect.ts';
 import { type ConnectionOptions, resolveTarget } from '../../connection/options.ts';
-import { type TokenConnection, withTokens } from '../../connection/tokens.ts';
+import type { TokenConnection } from '../../connection/tokens.ts';
 import { readAuthorityPin } from '../../options/authority-hash.ts';
 import { assertReadable, readSigningKey } from '../../options/token.ts';
 import { sitePaths } from '../../site/file-table.ts';

@@ -15,7 +15,7 @@ const styles: Partial<Record<ChangeResult, Style>> = {
   [ChangeResult.INCOMPLETE]: 'busy',
 };
 
-/** Returns, for example, `no updates`. The text is empty if an older provisioner sends no result. */
+/** Returns, for example, `no updates`. */
 export function styledChangeResult(result: ChangeResult = ChangeResult.UNSPECIFIED): {
   readonly text: string;
   readonly style: Style | undefined;
@@ -24,7 +24,7 @@ export function styledChangeResult(result: ChangeResult = ChangeResult.UNSPECIFI
   return { text: name.toLowerCase().replaceAll('_', ' '), style: styles[result] };
 }
 
-/** Returns printable text. An older provisioner sends no title. */
+/** Returns printable text. A change of which only the ID is known has no title. */
 export function changeTitle({ id, title }: Pick<Change, 'id' | 'title'>): string {
   return printable(title || `Change ${shortChange(id)}`);
 }

@@ -29,7 +29,7 @@ export type HealthName = keyof typeof healthStyles;
 
 export const healthNames = Object.keys(healthStyles) as readonly HealthName[];
 
-/** Returns undefined if the provisioner is too old to diagnose the node. */
+/** Returns undefined for a health that this version does not know. */
 export function healthOf({ health }: Pick<NodeRecord, 'health'>): HealthName | undefined {
   const name = enumName(NodeHealth, health).toLowerCase();
   return healthNames.find((each) => each === name);

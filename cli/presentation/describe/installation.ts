@@ -22,7 +22,7 @@ const conditions: Partial<Record<NodeCondition, { text: string; style: Style | u
   [NodeCondition.MODIFIED]: { text: 'modified locally', style: 'busy' },
 };
 
-/** The text is empty if the node has no condition, or the provisioner is too old to report it. */
+/** The text is empty if the node has no condition. */
 export function styledCondition({ installation }: NodeRecord): { text: string; style: Style | undefined } {
   if (installation === undefined) return { text: '', style: undefined };
   return conditions[installation.condition] ?? { text: 'unknown', style: undefined };

@@ -77,7 +77,7 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { message, failuresInARow, nextAttemptAt } = details.value;
       const streak = failuresInARow > 1 ? `, ${count(failuresInARow, 'failure')} in a row` : '';
       const next = nextAttemptAt === undefined ? '' : `; next attempt at ${formatClock(nextAttemptAt, view)}`;
-      // An event of an older version does not say how the rollback ended.
+      // An event that a release before 0.3.0 stored does not say how the rollback ended.
       const { reason = 'failed' } = details.value;
       const result = reason === 'ACTIVATION_FAILED' ? 'rolled back' : printable(reason);
       return `${result}${streak}${colon(message)}${next}`;
@@ -162,10 +162,10 @@ export function describeEvent({ details, node }: Event, view: View): string {
         .filter((part) => part !== '')
         .join(': ');
     }
+    // The provisioner does not emit these two.
     case 'leaderWon':
-      return 'this provisioner is now the leader';
     case 'leaderLost':
-      return `this provisioner is no longer the leader${colon(details.value.message)}`;
+      return '';
     case 'problemStarted':
       return joinLines(`${details.value.severity} ${details.value.kind}: ${details.value.message}`);
     case 'problemEnded':
@@ -250,7 +250,7 @@ const releaseCauses: Readonly<Record<ReleaseCause, string>> = {
   [ReleaseCause.NOT_SIGHTED]: 'the last sighting was stale',
   [ReleaseCause.QUEUE_FULL]: 'the queue is full',
   [ReleaseCause.OPERATOR]: 'requested by an operator',
-  [ReleaseCause.LEADERSHIP_LOST]: 'this provisioner is no longer the leader',
+  [ReleaseCause.LEADERSHIP_LOST]: 'released',
   [ReleaseCause.UNRECOGNIZED]: 'released',
 };
 

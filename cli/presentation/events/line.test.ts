@@ -112,12 +112,6 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     { $case: 'problemEnded', value: { ...sampleProblem, members: [] } },
     'STORE_UNWRITABLE: data_dir',
   ],
-  ['LEADER_WON', { $case: 'leaderWon', value: {} }, 'this provisioner is now the leader'],
-  [
-    'LEADER_LOST',
-    { $case: 'leaderLost', value: { message: 'expired' } },
-    'this provisioner is no longer the leader: expired',
-  ],
   [
     'BREAKER_OPENED',
     { $case: 'breakerOpened', value: { failures: 20, reason: 'HELPER_EXIT', message: 'exit code 3' } },

@@ -144,8 +144,4 @@ describe('without --verbose', () => {
       'web-01.example.net  failing  10.0.0.11:7430  could not be updated, because its…',
     ]);
   });
-
-  it('shows the states if the provisioner is too old to diagnose', () => {
-    expect(briefLines(confirmed)[0]).toMatch(/^IDENTITY +STATE +SINCE$/);
-  });
 });

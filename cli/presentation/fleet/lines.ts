@@ -135,8 +135,7 @@ export class RecordTable {
   /** Returns the page's lines, after a header if this is the first page or a column has appeared. */
   lines(records: readonly NodeRecord[]): string[] {
     if (records.length === 0) return [];
-    // An older provisioner reports no health, so only the states describe its nodes.
-    const columns = records.some(healthOf) ? this.#columns : verboseColumns;
+    const columns = this.#columns;
     const rows = records
       .map((record) => cellsOf(record, this.#view))
       .map((cells) => columns.map(({ title }) => cells[title] ?? ''));

@@ -73,13 +73,11 @@ export function stateFields(response: GetHostResponse, view: View): Field[] {
 }
 
 function waitLines({ waits, record }: GetHostResponse, view: View): string[] {
-  const isDiagnosed = record !== undefined && healthOf(record) !== undefined;
   // A confirmed node's hold only absorbs late sightings, so the node does not wait for its end.
   const open = waits.filter(({ cause }) => record?.state !== NodeState.CONFIRMED || cause !== WaitCause.HOLD);
-  return open.flatMap(({ cause, until, message, details = '' }) => {
+  return open.flatMap(({ cause, until, details = '' }) => {
     const heading = [describeWaitCause(cause), formatTime(until, view)].filter(Boolean).join(', ');
-    // The message repeats the first finding, for callers that have none.
-    const explanation = summariseLines(isDiagnosed ? details : message);
+    const explanation = summariseLines(details);
     return explanation === '' ? [heading] : [heading, `  ${explanation}`];
   });
 }

@@ -73,8 +73,7 @@ function describeResult(run: Run): string {
 
 function describeActivationFailure({ activationReason }: Run): string {
   if (activationReason === 'ROLLBACK_FAILED') return 'failed and the rollback failed too (ROLLBACK_FAILED)';
-  // An older provisioner does not report how the rollback ended.
-  return activationReason === undefined ? 'failed' : 'failed and was rolled back';
+  return 'failed and was rolled back';
 }
 
 function describeConfirmation(run: Run, view: View): string {

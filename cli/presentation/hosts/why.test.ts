@@ -105,9 +105,8 @@ test('wraps to the terminal width', () => {
   expect(lines.filter((line) => line.length > 24)).toEqual([]);
 });
 
-test("shows the state and the waits' advice if the provisioner is too old to diagnose", () => {
-  const record = { health: NodeHealth.UNSPECIFIED, findings: [] };
-  expect(why({ record, waits: [backoff] })).toMatch(/state +failed.*What to do: wait/s);
+test('shows the state if this version does not know the health', () => {
+  expect(why({ record: { health: NodeHealth.UNRECOGNIZED, findings: [] } })).toMatch(/state +failed/);
 });
 
 describe('refusals', () => {

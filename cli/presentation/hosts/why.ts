@@ -63,7 +63,7 @@ function section(paragraphs: readonly string[], view: View): string[] {
 }
 
 /**
- * Returns undefined if the node has no record, or the provisioner is too old to diagnose it.
+ * Returns undefined if the node has no record, or a health that this version does not know.
  *
  * @param history to name the undo of a change that has failed on the node
  */

@@ -2,6 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { type ServiceError, status } from '@grpc/grpc-js';
+import { tooOldReason } from '../../../client/provisioner-version.ts';
 import { assertRestoredSite } from '../../../client/restore-check.ts';
 import { SettingsError } from '../../../client/settings-error.ts';
 import type { Transport } from '../../../client/transport.ts';
@@ -126,12 +127,12 @@ async function fromAnySource(
   }
 }
 
-/** The provisioner is stopped or too old, or the certificates have expired. */
+/** The provisioner is stopped, the transport has refused its version, or the certificates have expired. */
 function isUnserved(error: unknown): boolean {
   if (!(error instanceof CommandError)) return error instanceof SettingsError;
   return (
     error.exitCode === exitCodes.unreachable ||
-    (error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED)
+    (error.cause instanceof RpcError && error.cause.reason === tooOldReason)
   );
 }
 
@@ -195,25 +196,38 @@ async function directly(
 async function* exportStore(transport: Transport, timeoutMs: number): AsyncGenerator<Buffer, void> {
   for (let untried = transport.addresses.length - 1; ; untried--) {
     const { address } = transport;
-    // Cancelling emits an error, possibly after the loop has ended.
-    const stream = transport.stream(address, BackupServiceService.exportStore, {}).on('error', () => {});
-    const expire = () => stream.destroy(new RpcError(status.DEADLINE_EXCEEDED, 'no answer in time'));
-    let timer = setTimeout(expire, timeoutMs);
     try {
-      for await (const { data } of stream) {
-        clearTimeout(timer);
+      for await (const data of partsFrom(transport, address, timeoutMs)) {
         untried = 0;
         yield data;
-        timer = setTimeout(expire, timeoutMs);
       }
       return;
     } catch (cause) {
       const error = cause instanceof RpcError ? cause : fromServiceError(cause as ServiceError);
       if (untried === 0) throw error;
       transport.failOver(address, error);
-    } finally {
-      clearTimeout(timer);
-      stream.cancel();
     }
+  }
+}
+
+async function* partsFrom(
+  transport: Transport,
+  address: string,
+  timeoutMs: number,
+): AsyncGenerator<Buffer, void> {
+  const stream = await transport.stream(address, BackupServiceService.exportStore, {}, { timeoutMs });
+  // Cancelling emits an error, possibly after the loop has ended.
+  stream.on('error', () => {});
+  const expire = () => stream.destroy(new RpcError(status.DEADLINE_EXCEEDED, 'no answer in time'));
+  let timer = setTimeout(expire, timeoutMs);
+  try {
+    for await (const { data } of stream) {
+      clearTimeout(timer);
+      yield data;
+      timer = setTimeout(expire, timeoutMs);
+    }
+  } finally {
+    clearTimeout(timer);
+    stream.cancel();
   }
 }

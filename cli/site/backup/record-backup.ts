@@ -1,8 +1,6 @@
 // Reports a saved backup to the provisioner, so that it ends the problem BACKUP_OVERDUE.
 
-import { status } from '@grpc/grpc-js';
 import { BackupServiceService } from '../../../shared/gen/slipway/provisioner/v1/backup.ts';
-import { RpcError } from '../../../shared/grpc/errors.ts';
 import { toDuration } from '../../../shared/grpc/time.ts';
 import { CommandError } from '../../command-error.ts';
 import { withProvisioner } from '../../connection/connect.ts';
@@ -25,7 +23,6 @@ export async function recordBackup(
     );
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
-    if (error.cause instanceof RpcError && error.cause.code === status.UNIMPLEMENTED) return;
     terminal.err(`warning: the backup is saved, but the site has not recorded it: ${error.message}\n`);
   }
 }

@@ -221,7 +221,7 @@ helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
 function nodeKeysSetting(mode: string | undefined): string {
   if (mode === undefined) return '';
   return `# Binds each name to the key of the first machine that enrols with it: off, optional or required.
-# "optional" also serves older agents, which have no key. Set "required" once every agent has one.
+# "optional" also serves nodes without a key. Set "required" once every node has one.
 node_keys: ${mode}
 `;
 }

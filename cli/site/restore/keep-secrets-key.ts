@@ -43,7 +43,9 @@ export async function keepSecretsKey({
   const ownFit = await tryKey(own.key);
   if (backup.key === undefined && ownFit.isForeign) return `${missing}. Also, ${replaced}`;
   if (backup.key !== undefined) {
-    if (ownFit.fitting === 0 || ownFit.fitting <= (await tryKey(backup.key)).fitting) return replaced;
+    const backupFit = await tryKey(backup.key);
+    const ownKeyDecryptsMore = ownFit.fitting > backupFit.fitting;
+    if (!ownKeyDecryptsMore) return replaced;
   }
   mkdirSync(dirname(backup.path), { recursive: true });
   rmSync(backup.path, { force: true });

@@ -158,10 +158,8 @@ test('starts no rollout for a selection that is empty or has expired', async () 
   expect(startRollout).not.toHaveBeenCalled();
 });
 
-test('refuses a filter that the provisioner ignores, and an unknown value', async () => {
-  const { selectAll, plans } = setUp();
-  await expect(selectAll('profile=web')).rejects.toThrow('too old to filter nodes by profiles');
-  await expect(plans.read(new URLSearchParams('exclude=a'), plainView)).rejects.toThrow('too old');
+test('refuses a filter with an unknown value', async () => {
+  const { selectAll } = setUp();
   await expect(selectAll('health=fine')).rejects.toMatchObject({ status: 400 });
 });
 

@@ -76,11 +76,10 @@ function refusingChanges(code: status, reason: string): Api {
   return { ...apiOf([], [Rollout.create(update)]), listChanges: () => listChanges({ call }) };
 }
 
-test.each([
-  [status.UNIMPLEMENTED, ''],
-  [status.FAILED_PRECONDITION, 'PUBLISHING_OFF'],
-])('lists only the rollouts if the site has no changes (%i %s)', async (code, reason) => {
-  expect(await list(refusingChanges(code, reason))).toMatchObject([{ id: rolloutId }]);
+test('lists only the rollouts if the site does not publish its profiles', async () => {
+  expect(await list(refusingChanges(status.FAILED_PRECONDITION, 'PUBLISHING_OFF'))).toMatchObject([
+    { id: rolloutId },
+  ]);
 });
 
 test('does not mistake an outage for a site without changes', async () => {

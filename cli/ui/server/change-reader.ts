@@ -1,4 +1,4 @@
-// Reads changes and rollouts for their pages. A site with files, or with an older provisioner, has only rollouts.
+// Reads changes and rollouts for their pages. A site with files has only rollouts.
 
 import { LRUCache } from 'lru-cache';
 import type { Change } from '../../../shared/gen/slipway/provisioner/v1/changes.ts';

@@ -3,7 +3,6 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import * as z from 'zod';
 import { CommandError, type ExitCode, exitCodes } from '../../command-error.ts';
-import { isUnimplemented } from '../../connection/extra.ts';
 
 // Fits the names and fingerprints of 1,000 machines.
 /** The JSON body of a dashboard request. @limit commands HTTP 413. */
@@ -54,8 +53,6 @@ const statusByExitCode: Partial<Record<ExitCode, number>> = {
 /** Returns the refusal for an expected error, including the provisioner's, or undefined for a bug. */
 export function toHttpError(error: unknown): HttpError | undefined {
   if (error instanceof HttpError) return error;
-  if (error instanceof CommandError && isUnimplemented(error))
-    return new HttpError(409, 'the provisioner is too old for this; upgrade it');
   if (error instanceof CommandError)
     return new HttpError(statusByExitCode[error.exitCode] ?? 409, error.message);
   return undefined;

@@ -1,16 +1,13 @@
 // Answers the page's requests for nodes and identities.
 
-import { ignoredOrder } from '../../../client/compat/ignored-filter.ts';
 import { pageSize } from '../../../client/pages.ts';
 import { stalenessOf } from '../../../client/staleness.ts';
 import { EventFilter } from '../../../shared/gen/slipway/provisioner/v1/events.ts';
 import { NodeHealth } from '../../../shared/gen/slipway/provisioner/v1/findings.ts';
-import { NodeFilter } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { matchesGlob } from '../../../shared/model/name-pattern.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { extra, extraTimeoutMs } from '../../connection/extra.ts';
 import { checkFilter } from '../../connection/names.ts';
-import { checked } from '../../connection/records.ts';
 import { assessmentNotes } from '../../presentation/describe/assessment.ts';
 import type { History } from '../../presentation/describe/attention.ts';
 import { listed } from '../../presentation/status/extras.ts';
@@ -34,13 +31,12 @@ export async function readNodes(api: ProvisionerApi, query: URLSearchParams, vie
     api.listNodeRecords({ filter, ...order, pageSize: rowsPerPage, pageToken: query.get('page') ?? '' }),
     api.getFleetTotals({ filter }),
   ]);
-  const unsorted = ignoredOrder(order, page);
   return {
-    rows: checked(filter, page).records.map((record) => nodeRow(record, view)),
+    rows: page.records.map((record) => nodeRow(record, view)),
     next: page.nextPageToken,
-    total: checked(filter, totals).total,
+    total: totals.total,
     note: warnings
-      .concat(unsorted ?? [], assessmentNotes(page), stalenessOf(page) ?? [])
+      .concat(assessmentNotes(page), stalenessOf(page) ?? [])
       .map((text) => sentence(capitalise(text)))
       .join(' '),
   };
@@ -54,14 +50,11 @@ export async function readNode(
   const identity = query.get('id') ?? '';
   // This call comes first, because its errors explain best why a node is unknown.
   const host = await api.getHost({ identity });
-  const filter = NodeFilter.create({ identities: [identity] });
-  const [{ records }, { events }, delivery] = await Promise.all([
-    api.listNodeRecords({ filter, pageSize: 1, pageToken: '' }),
+  const [{ events }, delivery] = await Promise.all([
     api.listEvents({ filter: EventFilter.create({ identity }), pageSize, pageToken: '', newestFirst: true }),
     extra(api.getDelivery({ identity })),
   ]);
-  // Older provisioners return no record with the host.
-  const record = host.record ?? records[0];
+  const { record } = host;
   const history = record?.health === NodeHealth.FAILING ? await readHistory(api) : {};
   return nodeDetails({ response: host, record, events: events.toReversed(), delivery, history }, view);
 }

@@ -50,8 +50,6 @@ export function nodeFilter(query: URLSearchParams): NodeFilter {
 function argumentsOf(query: URLSearchParams, flag: string): string[] {
   const given = query.getAll(flag);
   if (flag === 'match') return [...given, searchGlob(query)];
-  // Bookmarks from 0.4.0 use this name.
-  if (flag === 'finding') return [...given, ...query.getAll('problem')];
   if (flag === 'reason')
     return given.flatMap((text) => (text === anyFailure ? recordReasons.filter(isFailure) : text));
   return given;

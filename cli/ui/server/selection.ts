@@ -8,7 +8,6 @@ import { pageSize, pagesOf } from '../../../client/pages.ts';
 import type { Clock } from '../../../shared/async/clock.ts';
 import { NodeFilter, type NodeRecord } from '../../../shared/gen/slipway/provisioner/v1/fleet.ts';
 import { assessmentWait } from '../../connection/assessment.ts';
-import { checked } from '../../connection/records.ts';
 import { type ExportRequest, maxNamedNodes, type SavedSelection, type Selection } from '../protocol.ts';
 import type { ProvisionerApi } from '../provisioner-api.ts';
 import { ifCurrent } from './current-records.ts';
@@ -63,7 +62,7 @@ export class Selections {
     for (const filter of this.#filters(request)) {
       const fetch = (pageToken: string) =>
         whenAssessed(() => this.#api.listNodeRecords({ filter, pageSize, pageToken }), this.#wait);
-      for await (const page of pagesOf(fetch)) yield checked(filter, ifCurrent(page)).records;
+      for await (const page of pagesOf(fetch)) yield ifCurrent(page).records;
     }
   }
 

@@ -7,7 +7,6 @@ import type {
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { CommandError } from '../../command-error.ts';
 import { factsOf, noDeliveryNote, noFactsNote } from '../../presentation/hosts/delivery.ts';
-import type { Extra } from '../../presentation/status/extras.ts';
 import type { Field } from '../../presentation/text/fields.ts';
 import { capitalise, sentence } from '../../presentation/text/sentence.ts';
 import { formatWireDuration } from '../../presentation/text/time.ts';
@@ -25,10 +24,9 @@ const kinds: ReadonlyMap<string, string> = new Map([
 /** The facts on a node's page in the dashboard. @limit commands The others are omitted. */
 const maxFacts = 500;
 
-export function deliveryDetails(response: Extra<GetDeliveryResponse>): Details {
+export function deliveryDetails(response: GetDeliveryResponse | CommandError): Details {
   const missing = (deliveryNote: string) => ({ paths: [], reported: [], credentials: [], deliveryNote });
   if (response instanceof CommandError) return missing(sentence(capitalise(response.message)));
-  if (response === undefined) return missing('The provisioner is too old to report file names and facts.');
   if (response.delivery === undefined) return missing(noDeliveryNote);
   const { paths, credentials, factsJson } = response.delivery;
   const reported = factsOf(factsJson);

@@ -13,7 +13,7 @@ function details(state: NodeState, events: Event[] = []) {
     runs: [{ runId: '2', outcome: Outcome.PROVISIONED }],
     record: { state },
   });
-  return nodeDetails({ response, record: response.record, events, delivery: undefined }, plainView);
+  return nodeDetails({ response, record: response.record, events, delivery: {} }, plainView);
 }
 
 test('shows the hold only if the node is not confirmed', () => {

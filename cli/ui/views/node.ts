@@ -9,12 +9,12 @@ import { type GetHostResponse, Host } from '../../../shared/gen/slipway/provisio
 import { shortRevision } from '../../../shared/model/profiles-revision.ts';
 import { displayAddress, routeOf } from '../../../shared/model/route.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
+import type { CommandError } from '../../command-error.ts';
 import { isOperatorAction } from '../../connection/audit.ts';
 import type { History } from '../../presentation/describe/attention.ts';
 import { stateFields } from '../../presentation/hosts/details.ts';
 import { upkeepFields } from '../../presentation/hosts/upkeep.ts';
 import { explainNode } from '../../presentation/hosts/why.ts';
-import type { Extra } from '../../presentation/status/extras.ts';
 import type { Field } from '../../presentation/text/fields.ts';
 import { plainText } from '../../presentation/text/style.ts';
 import { formatTime } from '../../presentation/text/time.ts';
@@ -33,7 +33,7 @@ export interface NodeSources {
   readonly record: NodeRecord | undefined;
   /** Oldest first. */
   readonly events: readonly Event[];
-  readonly delivery: Extra<GetDeliveryResponse>;
+  readonly delivery: GetDeliveryResponse | CommandError;
   readonly history?: History;
 }
 

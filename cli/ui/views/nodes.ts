@@ -4,7 +4,7 @@ import { type NodeRecord, NodeState } from '../../../shared/gen/slipway/provisio
 import { Outcome } from '../../../shared/gen/slipway/provisioner/v1/host.ts';
 import { displayAddress, isCallHome } from '../../../shared/model/route.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
-import { causeOf, healthOf } from '../../presentation/describe/findings.ts';
+import { causeOf } from '../../presentation/describe/findings.ts';
 import { describeRunMessage, describeRunResult } from '../../presentation/describe/outcomes.ts';
 import { enumName } from '../../presentation/text/enum-name.ts';
 import { capitalise } from '../../presentation/text/sentence.ts';
@@ -32,11 +32,8 @@ export function nodeRow(record: NodeRecord, view: View): NodeRow {
   };
 }
 
-function detailOf(record: NodeRecord): string {
-  const { findings, lastOutcome, reason, message } = record;
-  if (healthOf(record) !== undefined) return findings[0] ? capitalise(causeOf(findings[0])) : '';
-  if (lastOutcome === Outcome.UNSPECIFIED && reason === '') return '';
-  return runResult({ outcome: lastOutcome, reason, message });
+function detailOf({ findings: [first] }: NodeRecord): string {
+  return first === undefined ? '' : capitalise(causeOf(first));
 }
 
 /** Omits an outcome that only repeats the badge beside it. */

@@ -8,15 +8,9 @@ export interface Route {
   readonly query: URLSearchParams;
 }
 
-/** Keeps bookmarks of the pages of 0.6.0 working. */
-const aliases: ReadonlyMap<string, PageName> = new Map([
-  ['rollouts', 'changes'],
-  ['rollout', 'change'],
-]);
-
 function currentRoute(): Route {
   const [, name = '', query] = /^#\/([^?]*)\??(.*)$/s.exec(location.hash) ?? [];
-  const page = pageNames.find((each) => each === name) ?? aliases.get(name) ?? 'overview';
+  const page = pageNames.find((each) => each === name) ?? 'overview';
   return { page, query: new URLSearchParams(query) };
 }
 

@@ -20,4 +20,3 @@ export {
   readJson,
 } from '../content/profiles/profile-set.ts';
 export { ProfileError } from '../model/profile.ts';
-export { rowMatcherOf } from '../monitoring/selection/row-matcher.ts';

@@ -30,9 +30,12 @@ test('a revoked operator loses its streams and calls on both services, also afte
   const [onOut, onNodes, stop] = [vi.fn(), vi.fn(), new AbortController()];
   onTestFinished(() => stop.abort());
   const events = slipway(['events', '--earliest', '--follow'], { env, onOut, stop: stop.signal });
-  const nodes = withDiscovery({ timeout: 30_000 }, { env, err: () => {} }, ({ transport, client }) =>
-    transport.stream(transport.address, client.watchNodes, WatchNodesRequest.create()).forEach(onNodes),
-  ).catch((error: unknown) => error);
+  const nodes = withDiscovery({ timeout: 30_000 }, { env, err: () => {} }, async ({ transport, client }) => {
+    const stream = await transport.stream(transport.address, client.watchNodes, WatchNodesRequest.create(), {
+      timeoutMs: 30_000,
+    });
+    await stream.forEach(onNodes);
+  }).catch((error: unknown) => error);
   for (const each of [onOut, onNodes]) await vi.waitFor(() => expect(each).toHaveBeenCalled(), 30_000);
   // On a busy machine, discovery may confirm too late for the first attempt.
   const revoke = async () => (await operate(stack, ['operator', 'revoke', 'ops-2', ...site])).code;
