@@ -15,13 +15,28 @@ import {
   StartRolloutResponse,
 } from '../../shared/gen/slipway/provisioner/v1/rollouts.ts';
 import { RpcError } from '../../shared/grpc/errors.ts';
+import { whyLeftOut } from '../../shared/model/plan-selection.ts';
 import {
   answering,
   type FakeServices,
   startFakeServices,
 } from '../../test/support/fakes/fake-provisioner.ts';
 import { slipway } from '../../test/support/fakes/fake-terminal.ts';
+import { enumName } from '../presentation/text/enum-name.ts';
 import { commandFrom } from './report.ts';
+
+/** Returns a PlanNodes handler that selects among the plan's nodes by the provisioner's rule. */
+function planning(fields: Parameters<typeof PlanNodesResponse.create>[0]) {
+  return answering(({ force }: PlanNodesRequest) => {
+    const plan = PlanNodesResponse.create(fields);
+    for (const node of plan.nodes) {
+      const reason = whyLeftOut({ ...node, result: enumName(PlanResult, node.result) }, { ...plan, force });
+      node.selected = reason === undefined;
+      node.leftOutReason = reason ?? '';
+    }
+    return plan;
+  }).handler;
+}
 
 /** Serves the nodes n0, n1 and so on with these plans, and a rollout that has skipped n0. */
 async function setUp(plans: readonly PlanResult[], skipReason = 'UNCHANGED', over: FakeServices = {}) {
@@ -30,15 +45,9 @@ async function setUp(plans: readonly PlanResult[], skipReason = 'UNCHANGED', ove
   const ended = { ...rollout, state: RolloutState.FINISHED, endedAt: new Date(), skipped: 1, entries: 1 };
   const node = { identity: 'n0', result: RolloutResult.SKIPPED, reason: skipReason, message: 'the cause' };
   const start = answering((_: StartRolloutRequest) => StartRolloutResponse.create({ rollout }));
-  const plan = ({ filter }: PlanNodesRequest) =>
-    PlanNodesResponse.create({
-      nodes: filter?.states.length ? [] : nodes,
-      revision: 'abc',
-      updatesEnabled: true,
-    });
   const { address } = await startFakeServices({
     fleet: { listNodeRecords: answering(() => ListNodeRecordsResponse.create({ records: nodes })).handler },
-    plan: { planNodes: answering(plan).handler },
+    plan: { planNodes: planning({ nodes, revision: 'abc', updatesEnabled: true }) },
     rollouts: {
       startRollout: start.handler,
       getRollout: answering(() => GetRolloutResponse.create({ rollout: ended, entries: [{ node }] })).handler,
@@ -93,7 +102,7 @@ it('leaves out the nodes that are not confirmed, even if it is forced', async ()
 
 it('says how many nodes it left out because they only have local edits', async () => {
   const nodes = [{ identity: 'n0', result: UNCHANGED, modifiedPaths: ['/a'], modifiedCount: 1 }];
-  const planNodes = answering(() => PlanNodesResponse.create({ nodes, updatesEnabled: true })).handler;
+  const planNodes = planning({ nodes, updatesEnabled: true });
   const { run } = await setUp([UNCHANGED], '', { plan: { planNodes } });
   const { code, out, err } = await run('update', '--all', '--json');
   expect([code, JSON.parse(out).leftOut]).toMatchObject([0, { unchanged: 1, modified: 1 }]);
@@ -123,14 +132,6 @@ it.each([
   });
 });
 
-it.each([[['restart', '--all', '--yes']], [['update', '--all']], [['rollout', 'list']]])(
-  '%j asks for an upgrade of a provisioner without rollouts',
-  async (argv) => {
-    const { run } = await setUp([CHANGED], '', { rollouts: {}, plan: {} });
-    expect(await run(...argv)).toMatchObject({ code: 1, err: expect.stringContaining('upgrade it') });
-  },
-);
-
 it('exits with 5 if the caller is not an operator', async () => {
   const denied = new RpcError(status.PERMISSION_DENIED, 'no role', { reason: 'ROLE_MISSING' });
   const startRollout = answering<StartRolloutRequest, StartRolloutResponse>(() =>
@@ -144,9 +145,7 @@ it.each([[['n0']], [['--all', '--yes']], [['--all', '--yes', '--force']]])(
   'update %j needs node_keys, and valid profiles unless it is forced',
   async (argv) => {
     const update = async (plan: Partial<PlanNodesResponse>) => {
-      const planNodes = answering(() =>
-        PlanNodesResponse.create({ nodes: [{ identity: 'n0', result: CHANGED }], ...plan }),
-      ).handler;
+      const planNodes = planning({ nodes: [{ identity: 'n0', result: CHANGED }], ...plan });
       const { run, started } = await setUp([CHANGED], 'UNCHANGED', { plan: { planNodes } });
       return { ...(await run('update', ...argv)), rollouts: started.length };
     };
@@ -196,7 +195,7 @@ it.each([[[]], [['--force']]])(
       { identity: 'n0', result: FAILED, reason: 'PROFILE_LOST' },
       { identity: 'n1', result: CHANGED, removed: ['(TLS certificate)'], fingerprint: 'f1' },
     ];
-    const planNodes = answering(() => PlanNodesResponse.create({ nodes, updatesEnabled: true })).handler;
+    const planNodes = planning({ nodes, updatesEnabled: true });
     const { run, started } = await setUp([FAILED, CHANGED], '', { plan: { planNodes } });
     expect((await run('update', '--all', '--yes', ...flags)).err).toMatch(
       /removes a certificate from n1\n.*lost their profile.* n0\n/,

@@ -142,7 +142,10 @@ describe('calls', () => {
     const bad = await startFakeServices({ provisioner: { pause: drop, getStatus: drop } as object });
     const addresses = [bad.address, good.address];
     expect(await clientOf(addresses).status()).toMatchObject({ site: 'good' });
-    await expect(clientOf(addresses).pause()).rejects.toMatchObject({ code: 'UNAVAILABLE' });
+    const dropsPause = await startFakeServices({ provisioner: { pause: drop, getStatus } as object });
+    await expect(clientOf([dropsPause.address, good.address]).pause()).rejects.toMatchObject({
+      code: 'UNAVAILABLE',
+    });
     expect(pause.requests).toEqual([]);
     await bad.stop(0);
     await clientOf(addresses).pause('now');

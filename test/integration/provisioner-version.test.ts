@@ -67,11 +67,14 @@ test.each(['fleet --profile web', 'restart --profile web --yes', 'events --follo
 );
 
 test('refuses a cluster until its old member is down', async () => {
-  const member = { name: 'b', version: '0.6.0', state: MemberState.ACTIVE };
-  const { address, pauses } = await serve(() => ({ version: '0.7.0', cluster: { members: [member] } }));
+  let state: MemberState = MemberState.ACTIVE;
+  const { address, pauses } = await serve(() => ({
+    version: '0.7.0',
+    cluster: { members: [{ name: 'b', version: '0.6.0', state }] },
+  }));
   const client = clientOf(address);
   await expect(client.pause()).rejects.toThrow(`member b of the cluster at ${address} runs version 0.6.0`);
-  member.state = MemberState.DOWN;
+  state = MemberState.DOWN;
   await client.pause();
   expect(pauses).toHaveLength(1);
 });

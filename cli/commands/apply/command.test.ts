@@ -88,6 +88,7 @@ const defaults: Handlers = {
     ListNodeRecordsResponse.create({ records: [{ identity: 'web-2' }], appliedFilters: ['identities'] }),
   PlanChange: () => page({ plan: { nodes: [web] } }),
   ApplyChange: () => ApplyChangeResponse.create({ change }),
+  ListChanges: () => ListChangesResponse.create(),
   GetChange: changeWith({}),
   StopChange: changeWith({}),
   GetRollout: () => rolloutWith({ ...finished, succeeded: 1 }),
@@ -381,14 +382,11 @@ describe('a change', () => {
     expect(calls.GetChange).toBeUndefined();
   });
 
-  it.each([
-    [failed, '--undo c0ffee00'],
-    [{ ...failed, undoChange: undefined }, '--revision aaaaaaaa'],
-  ])('that fails prints its undo', async (rollout, flag) => {
-    const { apply } = setUp({ GetRollout: () => rolloutWith(rollout) });
+  it('that fails prints its undo', async () => {
+    const { apply } = setUp({ GetRollout: () => rolloutWith({ ...failed, undoChange: change.id }) });
     const { code, out } = await apply(['--yes']);
     expect(code).toBe(1);
-    expect(out).toContain(`  slipway apply ${flag} --provisioner 127.0.0.1:1 --insecure\n`);
+    expect(out).toContain('  slipway apply --undo c0ffee00 --provisioner 127.0.0.1:1 --insecure\n');
   });
 
   it('that fails says if its undo goes back to failed content', async () => {

@@ -37,7 +37,7 @@ function siteWith(
   }));
   const change = ApplyChangeResponse.create({ change: { id: 'c0ffee00', published: true } });
   const replies: Record<string, unknown> = {
-    GetStatus: GetStatusResponse.create({ version: '0.6.0', ready: true }),
+    GetStatus: GetStatusResponse.create({ version: '0.7.0', ready: true }),
     ProposeRevision: ProposeRevisionResponse.create(proposal),
     ListRevisions: ListRevisionsResponse.create({ revisions }),
     ListChanges: { changes: [] },
@@ -176,8 +176,8 @@ describe('an older commit', () => {
     expect(await run(['--revision', 'aaaa', '--yes'])).toMatchObject({ ...published, warnings: [] });
   });
 
-  it.each([false, undefined])('only gets a warning if the setting is %s', async (requireNewerCommit) => {
-    const { repository, apply } = olderCheckout({ requireNewerCommit });
+  it('only gets a warning if the setting is false', async () => {
+    const { repository, apply } = olderCheckout({ requireNewerCommit: false });
     expect(await apply(repository)).toMatchObject({ ...published, warnings });
   });
 
@@ -194,7 +194,7 @@ describe('an older commit', () => {
   });
 });
 
-it('records a newer commit with the current files only with --yes or at a terminal, and only if the site supports that', async () => {
+it('records a newer commit with the current files only with --yes or at a terminal', async () => {
   const { repository, first, second } = twoCommits();
   const { run, apply } = siteWith([first], sameFiles);
   const unchanged = { code: 0, writes: [] };
@@ -206,8 +206,6 @@ it('records a newer commit with the current files only with --yes or at a termin
     { commit: second, commitOnly: true },
   ]);
   expect(await siteWith([second], sameFiles).apply(repository)).toMatchObject(unchanged);
-  const older = siteWith([first], { ...sameFiles, requireNewerCommit: undefined });
-  expect(await older.apply(repository)).toMatchObject(unchanged);
 });
 
 it("titles a change with --message, or else with the subject of a clean checkout's commit, as text", async () => {

@@ -36,7 +36,7 @@ interface Outcome extends RevokeOperatorResponse {
   readonly remains: readonly string[];
 }
 
-/** The provisioner has not judged the request, so the file is still written. */
+/** The provisioner has not judged the request, or the transport has refused its version, so the file is still written. */
 const outages = [
   status.UNAVAILABLE,
   status.DEADLINE_EXCEEDED,

@@ -259,8 +259,9 @@ describe('an event line', () => {
     expect(eventLine(event, plainView)).toContain(expected);
   });
 
-  test('is tested for every event type', () => {
-    expect(new Set(events.map(([name]) => name))).toEqual(new Set(enumNames(EventType)));
+  test('is tested for every event type that the provisioner emits', () => {
+    const emitted = enumNames(EventType).filter((name) => !name.startsWith('LEADER_'));
+    expect(new Set(events.map(([name]) => name))).toEqual(new Set(emitted));
   });
 
   test('shows the number of an unknown type', () => {

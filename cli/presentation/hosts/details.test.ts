@@ -45,10 +45,9 @@ sighted  8 s ago, at 11:59:52
 failed   3 runs in a row`);
   });
 
-  test("shows a wait's details, and its message only if the node is not diagnosed", () => {
+  test("shows a wait's details instead of its message", () => {
     const waits = [{ cause: WaitCause.PAUSED, details: 'By eve', message: 'It failed. By eve' }];
     expect(details({ waits, record: { health: NodeHealth.FAILING } })).toMatch(/resumed\n +By eve$/);
-    expect(details({ waits })).toMatch(/resumed\n +It failed. By eve$/);
   });
 
   test('shows the position of a queued host', () => {
@@ -188,11 +187,10 @@ describe('an activation failure', () => {
 `);
   });
 
-  test.each([
-    ['ROLLBACK_FAILED', 'failed and the rollback failed too (ROLLBACK_FAILED) 8 s ago'],
-    [undefined, 'failed 8 s ago'],
-  ])('is not called rolled back if its reason is %s', (activationReason, expected) => {
-    expect(details({ runs: [{ ...rolledBack, activationReason }] })).toContain(expected);
+  test('is not called rolled back if the rollback has failed', () => {
+    expect(details({ runs: [{ ...rolledBack, activationReason: 'ROLLBACK_FAILED' }] })).toContain(
+      'failed and the rollback failed too (ROLLBACK_FAILED) 8 s ago',
+    );
   });
 
   test('keeps the error line if the output is longer than the screen', () => {

@@ -59,7 +59,10 @@ findings      CREDENTIALS_EXPIRED, since 11:59:00: it has expired credentials.
 
 test('host and the dashboard show the same facts', () => {
   expect(hostDetails(response, plainView).join('\n')).toContain(facts);
-  const page = nodeDetails({ response, record: response.record, events: [], delivery: {} }, plainView);
+  const page = nodeDetails(
+    { response, record: response.record, events: [], delivery: { delivery: undefined } },
+    plainView,
+  );
   expect(page.explanation).toMatchObject({
     verdict: 'n1 is failing.',
     nextSteps: ['What to do: Check the agent.'],

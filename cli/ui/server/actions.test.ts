@@ -24,7 +24,11 @@ function setUp() {
   const site = PlanNodesResponse.fromPartial({
     revision: 'r1',
     updatesEnabled: true,
-    nodes: results.map((name) => ({ identity: name.toLowerCase(), result: PlanResult[name] })),
+    nodes: results.map((name) => ({
+      identity: name.toLowerCase(),
+      result: PlanResult[name],
+      selected: name !== 'UNCHANGED' && name !== 'REFUSED',
+    })),
   });
   const records = [
     NodeRecord.create({ identity: 'confirmed', state: NodeState.CONFIRMED }),
@@ -37,7 +41,6 @@ function setUp() {
       records: records.filter(
         ({ identity }) => findings.length === 0 && (identities.length === 0 || identities.includes(identity)),
       ),
-      appliedFilters: ['findings'],
       nextPageToken: '',
     }),
     getFleetHealth: async () => ({}),
@@ -82,6 +85,7 @@ test('applies a plan once, to the nodes that the provisioner selects, at its rev
 test('reprovisions only the changed nodes of a site without node keys', async () => {
   const { act, planId, site, startRollout } = setUp();
   site.updatesEnabled = false;
+  for (const node of site.nodes) node.selected = node.identity === 'changed';
   await act({ action: 'apply', plan: await planId(), ...pace });
   expect(startRollout.mock.calls).toMatchObject([
     [{ operation: RolloutOperation.REPROVISION, identities: ['changed'] }],
@@ -117,7 +121,7 @@ test("reports a slow plan's progress, and computes it only once", async () => {
 
 test('leaves retired nodes out of a rollout, and unconfirmed ones out of an update, and those that match later out of both', async () => {
   const { act, startRollout, selectAll, records, site } = setUp();
-  site.nodes = [NodePlan.create({ identity: 'confirmed', result: PlanResult.CHANGED })];
+  site.nodes = [NodePlan.create({ identity: 'confirmed', selected: true, result: PlanResult.CHANGED })];
   const selection = await selectAll();
   records.push(NodeRecord.create({ identity: 'later', state: NodeState.CONFIRMED }));
   for (const operation of ['restart', 'update']) await act({ action: 'roll', operation, selection, ...pace });
@@ -131,8 +135,13 @@ test('passes the fingerprints to an update, and leaves out the nodes that have l
   const { act, startRollout, selectAll, planId, records, site } = setUp();
   records.push(NodeRecord.create({ identity: 'lost', state: NodeState.CONFIRMED }));
   site.nodes = [
-    NodePlan.create({ identity: 'lost', result: PlanResult.FAILED, reason: 'PROFILE_LOST' }),
-    NodePlan.create({ identity: 'confirmed', result: PlanResult.CHANGED, fingerprint: 'f' }),
+    NodePlan.create({
+      identity: 'lost',
+      result: PlanResult.FAILED,
+      reason: 'PROFILE_LOST',
+      leftOutReason: 'PROFILE_LOST',
+    }),
+    NodePlan.create({ identity: 'confirmed', selected: true, result: PlanResult.CHANGED, fingerprint: 'f' }),
   ];
   await act({ action: 'apply', plan: await planId(), ...pace });
   await act({ action: 'roll', operation: 'update', selection: await selectAll(), ...pace });
@@ -143,7 +152,14 @@ test('passes the fingerprints to an update, and leaves out the nodes that have l
 test('updates one named node whatever its plan says, as the command does', async () => {
   const { act, startRollout, records, site } = setUp();
   records.splice(0, records.length, NodeRecord.create({ identity: 'lost', state: NodeState.CONFIRMED }));
-  site.nodes = [NodePlan.create({ identity: 'lost', result: PlanResult.FAILED, reason: 'PROFILE_LOST' })];
+  site.nodes = [
+    NodePlan.create({
+      identity: 'lost',
+      result: PlanResult.FAILED,
+      reason: 'PROFILE_LOST',
+      leftOutReason: 'PROFILE_LOST',
+    }),
+  ];
   await act({ action: 'roll', operation: 'update', selection: { identities: ['lost'] }, ...pace });
   expect(startRollout.mock.calls).toMatchObject([[{ identities: ['lost'] }]]);
 });

@@ -13,7 +13,10 @@ function details(state: NodeState, events: Event[] = []) {
     runs: [{ runId: '2', outcome: Outcome.PROVISIONED }],
     record: { state },
   });
-  return nodeDetails({ response, record: response.record, events, delivery: {} }, plainView);
+  return nodeDetails(
+    { response, record: response.record, events, delivery: { delivery: undefined } },
+    plainView,
+  );
 }
 
 test('shows the hold only if the node is not confirmed', () => {
