@@ -39,14 +39,7 @@ import type { Terminal } from '../../terminal.ts';
 import { checkServices, type ServiceCheck } from './check-services.ts';
 import { approveCas, fetchCas, fetchServices } from './loaded.ts';
 import { type LaggingNode, nextStep, type SiteState, serviceProblems, stepAfter } from './next-step.ts';
-import {
-  approvalsToCopy,
-  checklist,
-  discoveryWarnings,
-  filesToCopy,
-  nodeTable,
-  skipWarnings,
-} from './rotation-notes.ts';
+import { approvalsToCopy, checklist, discoveryWarnings, filesToCopy, nodeTable } from './rotation-notes.ts';
 
 interface Options extends ConnectionOptions, SiteChoice, AssumeOption {
   readonly skip?: string[];
@@ -282,9 +275,8 @@ async function awaitReload(call: Call, rotation: Rotation): Promise<void> {
   print(call, [...problems.map((problem) => `Waiting: ${problem}.`), runAgain]);
 }
 
-function printNodes({ cas, terminal }: Call, verb: string, nodes: readonly LaggingNode[]): void {
+function printNodes({ terminal }: Call, verb: string, nodes: readonly LaggingNode[]): void {
   terminal.out(`${verb} ${count(nodes.length, 'node')}:\n${nodeTable(nodes, viewOf(terminal)).join('\n')}\n`);
-  if (cas.includes('site')) for (const warning of skipWarnings(nodes)) terminal.err(`${warning}\n`);
 }
 
 function print({ terminal }: Call, lines: readonly string[]): void {

@@ -36,13 +36,8 @@ interface Outcome extends RevokeOperatorResponse {
   readonly remains: readonly string[];
 }
 
-/** The provisioner has not judged the request, or the transport has refused its version, so the file is still written. */
-const outages = [
-  status.UNAVAILABLE,
-  status.DEADLINE_EXCEEDED,
-  status.UNIMPLEMENTED,
-  status.RESOURCE_EXHAUSTED,
-];
+/** The provisioner has not judged the request, so the file is still written. */
+const outages = [status.UNAVAILABLE, status.DEADLINE_EXCEEDED, status.RESOURCE_EXHAUSTED];
 
 /** The limit of RevokeOperator. */
 const keysPerCall = 500;

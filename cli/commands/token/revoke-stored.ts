@@ -12,8 +12,8 @@ import { fetchTokens, type TokenConnection } from '../../connection/tokens.ts';
 import { printJson } from '../../presentation/json/print.ts';
 import type { Terminal } from '../../terminal.ts';
 
-/** The provisioner cannot store the revocation, or the transport has refused its version, but the file would work. */
-const fileAlternatives = [status.FAILED_PRECONDITION, status.RESOURCE_EXHAUSTED, status.UNIMPLEMENTED];
+/** The provisioner cannot store the revocation, but the file would work. */
+const fileAlternatives = [status.FAILED_PRECONDITION, status.RESOURCE_EXHAUSTED];
 
 /**
  * @param hashes fingerprints, or their first digits

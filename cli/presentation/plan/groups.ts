@@ -121,7 +121,7 @@ export function pathChanges({
   return [
     ...marked('added', added),
     ...marked('changed', changed),
-    // An older provisioner sends no effects.
+    // A plan has effects only if it predicts a change.
     ...marked('removed', effects ? [...new Set([...credentials, ...effects.deleted])] : removed),
     ...marked('restored', effects?.restored),
     ...marked(

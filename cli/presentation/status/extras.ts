@@ -2,7 +2,7 @@
 
 import { CommandError } from '../../command-error.ts';
 
-/** A response, the call's failure, or undefined if the call was not made. */
+/** A response, the call's failure, or undefined if the call was not made or the site has no such list. */
 export type Extra<Response> = Response | CommandError | undefined;
 
 /** Returns the response, or undefined if the call failed. */

@@ -2,7 +2,6 @@
 
 import { existsSync } from 'node:fs';
 import { type ServiceError, status } from '@grpc/grpc-js';
-import { tooOldReason } from '../../../client/provisioner-version.ts';
 import { assertRestoredSite } from '../../../client/restore-check.ts';
 import { SettingsError } from '../../../client/settings-error.ts';
 import type { Transport } from '../../../client/transport.ts';
@@ -127,13 +126,10 @@ async function fromAnySource(
   }
 }
 
-/** The provisioner is stopped, the transport has refused its version, or the certificates have expired. */
+/** The provisioner is stopped, or the certificates have expired. */
 function isUnserved(error: unknown): boolean {
   if (!(error instanceof CommandError)) return error instanceof SettingsError;
-  return (
-    error.exitCode === exitCodes.unreachable ||
-    (error.cause instanceof RpcError && error.cause.reason === tooOldReason)
-  );
+  return error.exitCode === exitCodes.unreachable;
 }
 
 function fromProvisioner(

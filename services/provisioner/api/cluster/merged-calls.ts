@@ -97,12 +97,10 @@ export async function listClusterOperators(
   call: RoutedCall<ListOperatorsResponse>,
 ): Promise<ListOperatorsResponse> {
   const answers = livePeers(call.membership).map((member) =>
-    call
-      .at(member, memberTimeoutMs(call))
-      .catch((error: unknown) => ({
-        certificates: [],
-        gaps: [`member ${member.name}: ${whyMemberFailed(error)}`],
-      })),
+    call.at(member, memberTimeoutMs(call)).catch((error: unknown) => ({
+      certificates: [],
+      gaps: [`member ${member.name}: ${whyMemberFailed(error)}`],
+    })),
   );
   const lists: ListOperatorsResponse[] = await Promise.all([call.here(), ...answers]);
   const merged = new Map<string, OperatorCertificate>();

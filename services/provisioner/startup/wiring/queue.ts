@@ -96,8 +96,7 @@ export function createIntake(
     ...runsRuntime,
     intake,
     recordOf: records.get,
-    mayHaveSecrets: (record, runId) =>
-      deliveries.mayHaveSecrets(record, runId, profiles !== undefined),
+    mayHaveSecrets: (record, runId) => deliveries.mayHaveSecrets(record, runId, profiles !== undefined),
     owns,
   });
 }
