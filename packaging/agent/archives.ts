@@ -21,7 +21,7 @@ import { bundleAgent } from './bundle.ts';
 import { readLibatomic } from './libatomic.ts';
 import { libatomic, PackagingError, type Runtime } from './runtime.ts';
 
-/** Only for the .deb and the .rpm. The .tar.gz is always gzip, because released agents and user data unpack it. */
+/** Only for the .deb and the .rpm. The .tar.gz is always gzip, because agents and user data unpack it. */
 export const compressions = ['xz', 'gzip'] as const;
 
 export type Compression = (typeof compressions)[number];

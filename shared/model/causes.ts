@@ -417,7 +417,7 @@ export const recordFailures = {
   },
 } as const satisfies Table;
 
-/** Why a run was deferred. Such a run has no reason, because released commands take a reason for a failure. */
+/** Why a run was deferred. Such a run has no reason, because programs take a reason for a failure. */
 export const deferrals = {
   PROFILE_DEFERRED: {
     meaning: 'its profile defers it',

@@ -76,7 +76,7 @@ export const apiErrors = {
     SITE_NOT_READY:
       "A revocation, a join rule or a secret needs the whole site, but a live member does not answer, or members' settings differ. A secret is also refused if another member has its name in `secrets_dir`",
     MEMBERS_DIFFER:
-      'Nothing can be published, because a member does not answer, runs an older release or has other settings',
+      'Nothing can be published, because a member does not answer, runs another release or has other settings',
     PROFILES_DIFFER:
       'No plan or filter is possible, because the members have different profiles, data or values of a secret',
     AUTHORITIES_DIFFER: 'The CAs cannot be approved, because a member has not loaded them',

@@ -42,7 +42,7 @@ export interface SshCertificateRequest {
 
 /** Has at least one certificate. Deliveries keep it whole, so property names are a stored format. */
 export interface CertificateRequest {
-  /** The certificate without `paths`, which older agents support too. */
+  /** The certificate without `paths`, which has the standard file names. */
   readonly tls?: TlsCertificateRequest;
   readonly named?: readonly TlsCertificateRequest[];
   readonly ssh?: SshCertificateRequest;

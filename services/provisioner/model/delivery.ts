@@ -30,7 +30,7 @@ export interface Delivery {
   /** When the first credential expires, in Unix milliseconds. */
   readonly credentialExpiresAt?: number | undefined;
   readonly credentials: CredentialTerms;
-  /** The node's credentials after the run, for an agent that does not report them. Older releases stored none. */
+  /** The node's credentials after the run, for use until the node reports them. Older releases stored none. */
   readonly issued?: readonly Credential[] | undefined;
   /** The certificates among `issued`. Older releases stored none. */
   readonly certificates?: readonly IssuedCertificate[] | undefined;

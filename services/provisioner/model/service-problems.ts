@@ -16,7 +16,7 @@ export function serviceProblemsOf({ installation, confirmed, forcedBy }: NodeRec
   return (
     (reported ?? [])
       .filter(({ runId }) => runId >= (forcedBy ?? ''))
-      // An agent of 0.6.0 or older names no problem, and its entries also end with a provisioning.
+      // An entry that an agent of 0.6.0 or older has stored names no problem, and also ends with a provisioning.
       .filter(({ problem, runId }) => problem !== undefined || runId >= (confirmed?.runId ?? ''))
       .map((service) => ({ ...service, problem: service.problem ?? 'NOT_STOPPED' }))
   );
@@ -29,7 +29,7 @@ export function rollbackFailedSince({
   renewal,
   updatedBy,
 }: NodeRecord): number | undefined {
-  // Releases before 0.4.0 recorded only the attempt.
+  // A record that a release before 0.4.0 stored has only the attempt.
   const attempt = [update, renewal].find((each) => each?.reason === 'ROLLBACK_FAILED');
   return rollbackFailedAt ?? (attempt && attempt.runId > (updatedBy ?? '') ? attempt.since : undefined);
 }

@@ -42,7 +42,6 @@ export const certificatesFields = z
       .describe("The file with the node CA's certificate, followed by its issuers, including the root."),
     ca_key: secretPath().optional().describe("The file with the node CA's private key."),
     ssh_ca_key: secretPath().optional().describe('The file with the ed25519 private key of the SSH host CA.'),
-    // Off by default, because earlier releases accepted a CA for clients only.
     require_server_auth: flag()
       .default(false)
       .describe(

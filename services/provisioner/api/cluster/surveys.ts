@@ -76,7 +76,7 @@ export function peerSurveyor(
           if (isPerPage && !isSlow) slow.noteFailure(member.name, error);
           const isTooOld = error instanceof RpcError && error.code === status.UNIMPLEMENTED;
           const cause = isTooOld
-            ? 'runs an older release; upgrade it'
+            ? 'cannot evaluate the query; upgrade it'
             : `does not answer: ${describeCallFailure(messageOf(error))}`;
           return { isTooOld, message: `member ${member.name} ${cause}` };
         }

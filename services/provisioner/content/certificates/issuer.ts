@@ -198,7 +198,7 @@ export class CertificateIssuer {
         if (tls.paths) namedKeys.push(issued.key);
         else tlsKey = issued.key;
       }
-      // Older agents expect the SSH certificate last.
+      // The order of the files is part of the configuration's digest.
       files.push(...sshFiles);
       credentials.push(...sshCredentials);
       return {

@@ -24,7 +24,7 @@ const variableNames = [
   'secrets',
   'claims',
 ];
-/** Profiles that were written for an earlier release cannot read these. */
+/** A template that reads one of these is parsed strictly. */
 const newerVariables = ['rows', 'vars', 'secrets', 'claims'];
 // Converting the rows for templates blocks the event loop.
 /** The cells of the data file, if a template uses `rows`. @limit profiles The profiles are rejected. */
@@ -147,7 +147,7 @@ function parse(text: string): Entry | Finding {
   try {
     const parsed = /\{[{%]/.test(text) ? parseTemplate(text) : undefined;
     const ignored = findIgnoredText(parsed?.nodes ?? []);
-    // An older template must keep its output, so it only gets a warning.
+    // Any other template only gets a warning, because a stored revision must keep its output.
     const isStrict = parsed?.references.some(({ name }) => newerVariables.includes(name));
     return (isStrict && ignored[0]) || { parsed, ignored, findings: new Map() };
   } catch (error) {

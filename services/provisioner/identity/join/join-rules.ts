@@ -126,7 +126,7 @@ async function fetchJwt(
   siteCas: readonly string[],
   signal: AbortSignal,
 ): Promise<Secret | JoinFailure> {
-  const unsupported = missingJwt('the agent is too old to present one');
+  const unsupported = missingJwt('the agent does not implement the call');
   try {
     return (await agent.getJoinJwt?.(siteCas, { timeoutMs: joinCallTimeoutMs, signal })) ?? unsupported;
   } catch (error) {

@@ -158,8 +158,8 @@ export interface NodeFilter {
   /** The record's reason must be one of these. At most 100. */
   reasons: string[];
   /**
-   * A glob that the whole identity must match: `*` matches any text, and `?` one character. At most 253
-   * characters.
+   * A glob that the whole identity must match: `*` matches any text, `?` one character, and `[0-9a]` one of a set. At
+   * most 253 characters.
    */
   match: string;
   /** The node must have all of these labels, with these values. At most 16. */
@@ -181,7 +181,7 @@ export interface NodeFilter {
   health: NodeHealth[];
   /** The node's row in the data file must match all of these. Requires the operator role. At most 16. */
   data: DataFilter[];
-  /** The identity must match none of these globs, which have the form of `match`. At most 100. */
+  /** The identity must match none of these globs, which have the form of `match` without sets. At most 100. */
   exclude: string[];
 }
 

@@ -1316,7 +1316,7 @@ export const RevisionServiceService = {
    * admin role.
    *
    * Fails with INVALID_ARGUMENT and the reason PROFILES_INVALID, or with FAILED_PRECONDITION and the reason
-   * MEMBERS_DIFFER if a member does not answer, runs an older release or has other settings.
+   * MEMBERS_DIFFER if a member does not answer, runs another release or has other settings.
    */
   proposeRevision: {
     path: "/slipway.provisioner.v1.RevisionService/ProposeRevision" as const,
@@ -1377,7 +1377,7 @@ export interface RevisionServiceServer extends UntypedServiceImplementation {
    * admin role.
    *
    * Fails with INVALID_ARGUMENT and the reason PROFILES_INVALID, or with FAILED_PRECONDITION and the reason
-   * MEMBERS_DIFFER if a member does not answer, runs an older release or has other settings.
+   * MEMBERS_DIFFER if a member does not answer, runs another release or has other settings.
    */
   proposeRevision: handleUnaryCall<ProposeRevisionRequest, ProposeRevisionResponse>;
   /**
@@ -1437,7 +1437,7 @@ export interface RevisionServiceClient extends Client {
    * admin role.
    *
    * Fails with INVALID_ARGUMENT and the reason PROFILES_INVALID, or with FAILED_PRECONDITION and the reason
-   * MEMBERS_DIFFER if a member does not answer, runs an older release or has other settings.
+   * MEMBERS_DIFFER if a member does not answer, runs another release or has other settings.
    */
   proposeRevision(
     request: ProposeRevisionRequest,
