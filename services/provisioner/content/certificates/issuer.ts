@@ -198,7 +198,7 @@ export class CertificateIssuer {
         if (tls.paths) namedKeys.push(issued.key);
         else tlsKey = issued.key;
       }
-      // The order of the files is part of the configuration's digest.
+      // An agent that gets no list of its credentials finds them by this order.
       files.push(...sshFiles);
       credentials.push(...sshCredentials);
       return {

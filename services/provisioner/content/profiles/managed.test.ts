@@ -75,8 +75,8 @@ test.each([
   [`${service()}    discovery: "a b"\n`, /line 8: discovery\[0\]: expected a host name/],
   [`${service()}    agent_release: { version: 0.5.0 }\n`, /agent_release: expected an archive/],
   [
-    `${service()}    agent_release: { version: 0.3.0, amd64: { url: "http://a", sha256: ${sha256} } }\n`,
-    /before 0\.4\.0/,
+    `${service()}    agent_release: { version: v1.2, amd64: { url: "http://a", sha256: ${sha256} } }\n`,
+    /a version such as/,
   ],
   [
     `${service()}    agent_release: { version: 0.5.0, amd64: { url: "ftp://a", sha256: ${sha256} } }\n`,
