@@ -5,11 +5,11 @@ import { status } from '@grpc/grpc-js';
 import { MemberState } from '../shared/gen/slipway/provisioner/v1/cluster.ts';
 import type { GetStatusResponse } from '../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import { RpcError } from '../shared/grpc/errors.ts';
+import { isOldRelease, oldestRelease } from '../shared/model/oldest-release.ts';
 
 export const tooOldReason = 'PROVISIONER_TOO_OLD';
 
-const unsupportedVersions = /^0\.[0-6]\./;
-const advice = 'upgrade the services to 0.7.0 or later, or use the command or client of their release';
+const advice = `upgrade the services to ${oldestRelease} or later, or use the command or client of their release`;
 
 /**
  * Every live member of a cluster counts, because it can execute a forwarded call or take a change over.
@@ -17,9 +17,9 @@ const advice = 'upgrade the services to 0.7.0 or later, or use the command or cl
  * @throws RpcError UNIMPLEMENTED
  */
 export function assertSupportedVersion(address: string, { version, cluster }: GetStatusResponse): void {
-  if (unsupportedVersions.test(version)) throw tooOldError(`the provisioner at ${address}`, version);
+  if (isOldRelease(version)) throw tooOldError(`the provisioner at ${address}`, version);
   const member = cluster?.members.find(
-    (each) => each.state !== MemberState.DOWN && unsupportedVersions.test(each.version),
+    (each) => each.state !== MemberState.DOWN && isOldRelease(each.version),
   );
   if (member !== undefined)
     throw tooOldError(`member ${member.name} of the cluster at ${address}`, member.version);

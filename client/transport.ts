@@ -1,7 +1,8 @@
 // Holds the channels to one service, and fails over between its addresses. Messages are the generated wire types.
 //
 // Before the first request to a provisioner's address, it checks the version with GetStatus. Only a success is cached, so
-// a client that was refused works again after the provisioner's upgrade.
+// a client that was refused works again after the provisioner's upgrade. A hung discovery or member delays that check by
+// up to 3 s.
 
 import { setMaxListeners } from 'node:events';
 import { type ClientReadableStream, status } from '@grpc/grpc-js';

@@ -177,7 +177,8 @@ export const runFailures = {
   },
   FEATURE_MISSING: {
     meaning: 'the agent lacks a required feature',
-    remedy: 'Give the node a provisioning token, make it managed, or disable the feature',
+    remedy:
+      'Give the node a provisioning token, make it managed, correct agent_release, or disable the feature',
   },
   PROOF_INVALID: {
     meaning: 'the node has a different provisioning secret',

@@ -135,14 +135,13 @@ export class RecordTable {
   /** Returns the page's lines, after a header if this is the first page or a column has appeared. */
   lines(records: readonly NodeRecord[]): string[] {
     if (records.length === 0) return [];
-    const columns = this.#columns;
     const rows = records
       .map((record) => cellsOf(record, this.#view))
-      .map((cells) => columns.map(({ title }) => cells[title] ?? ''));
-    this.#widest = columns.map((_, index) =>
+      .map((cells) => this.#columns.map(({ title }) => cells[title] ?? ''));
+    this.#widest = this.#columns.map((_, index) =>
       rows.reduce<StyledText>((widest, row) => longer(widest, row[index] ?? ''), this.#widest[index] ?? ''),
     );
-    const [header = '', , ...lines] = table(columns, [this.#widest, ...rows], this.#view);
+    const [header = '', , ...lines] = table(this.#columns, [this.#widest, ...rows], this.#view);
     const titles = header.replaceAll(' ', '');
     const isNew = titles !== this.#header;
     this.#header = titles;

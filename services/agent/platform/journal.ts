@@ -71,7 +71,7 @@ const transactionSchema = z.object({
   displaced: z.array(z.string()).default([]),
   /**
    * The services to activate. Known from INSTALLING on. An agent without `hook_run`, which can run again after a failed
-   * upgrade, would otherwise commit the files without running any service's hooks.
+   * upgrade, would otherwise commit the files without running any service's hooks, and harm the node.
    */
   services: z.array(z.string()).optional(),
 });

@@ -34,8 +34,7 @@ export function rememberSecrets(state: NodeState, runId: RunId, use: SecretUse |
 }
 
 /**
- * Notes installed secrets whose values the stored manifest lacks, as after an upgrade from 0.6.0, and
- * deletes the values that are obsolete.
+ * Notes installed secrets whose values the stored manifest lacks, as after an upgrade from 0.6.0. Deletes obsolete values.
  *
  * @param paths the files that hold a secret, or did so in the latest activation
  * @param withheldOutput the output of failed hooks that the node keeps

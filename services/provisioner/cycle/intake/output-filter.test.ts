@@ -96,6 +96,13 @@ test('passes on output that the agent has masked at once, without a lookup', () 
   expect(lookUp).not.toHaveBeenCalled();
 });
 
+test("removes the output of a new agent's trial, which no agent masks", async () => {
+  const { filter, passed } = setUp(async () => true);
+  const activationFailure = { runId, message, secretsMasked: true, cause: 'AGENT_UPGRADE_FAILED' } as const;
+  filter.handle({ type: 'STARTUP', node, activationFailure });
+  await vi.waitFor(() => expect(passed).toEqual([withheld]));
+});
+
 test('removes the output during an outage of the store', async () => {
   const { filter, passed } = setUp(() => Promise.reject(new Error('down')));
   filter.handle(failure());

@@ -100,13 +100,17 @@ export class OutputFilter {
 /** Returns the event's failure if it has output that the agent has not masked. */
 function unmaskedFailureIn(event: NodeEvent): ActivationFailure | undefined {
   const failure = failureIn(event);
-  if (failure === undefined || failure.secretsMasked) return undefined;
+  if (failure === undefined) return undefined;
+  // The agent masks only its hooks' output, and not that of a new agent's trial.
+  if (failure.secretsMasked && failure.cause !== 'AGENT_UPGRADE_FAILED') return undefined;
   const hasOutput = withoutOutput(failure.message, withheldNote) !== failure.message;
   return hasOutput ? failure : undefined;
 }
 
+/** Leaves out a fallback, which has no output, and whose text the record compares with that of the last one. */
 function failureIn(event: NodeEvent): ActivationFailure | undefined {
-  if (event.type === 'PROVISIONED') return event.updateFailure;
+  if (event.type === 'PROVISIONED')
+    return event.updateFailure?.cause === 'AGENT_FELL_BACK' ? undefined : event.updateFailure;
   return 'activationFailure' in event ? event.activationFailure : undefined;
 }
 

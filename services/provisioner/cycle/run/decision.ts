@@ -2,6 +2,7 @@
 
 import type { ManagedSettings } from '../../../../shared/agent/state/managed-settings.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
+import { isOldRelease, oldestRelease } from '../../../../shared/model/oldest-release.ts';
 import { clip } from '../../../../shared/text.ts';
 import { tryParseCertificate } from '../../../../shared/tls/certificate-chain.ts';
 import { parseSuppliedKey } from '../../../../shared/trust/key-transfer.ts';
@@ -11,7 +12,7 @@ import { TrustError } from '../../../../shared/trust/trust-error.ts';
 import type { CertificateGuard } from '../../content/certificates/certificate-guard.ts';
 import type { IssueFailure, Issuer } from '../../content/certificates/issuer.ts';
 import { type ExpiryRule, serverClaimsOf } from '../../content/tokens/server-claims.ts';
-import { isOldRelease, oldAgentFailure, oldestAgent } from '../../model/agent-support.ts';
+import { oldAgentFailure } from '../../model/agent-support.ts';
 import type { HelperReply, NodeSupport } from '../../model/helper.ts';
 import { maxConsecutiveUpgrades } from '../../model/node-past.ts';
 import { type Outcome, refusalReason } from '../../model/outcome.ts';
@@ -168,12 +169,17 @@ export function configurationRefusal(
   const { configuration, files, issueCertificate } = reply;
   const denied = certificateGuard?.(reply);
   if (denied !== undefined) return { kind: 'FAILED', reason: 'CERTIFICATE_DENIED', message: denied };
-  const keepsOldAgent = recipient.nodeHasOldAgent && reply.managed?.agent_release === undefined;
+  const keepsOldAgent = recipient.nodeHasOldAgent && !namesSupportedAgent(reply);
   if (keepsOldAgent && !recipient.isRenewal) return { kind: 'FAILED', ...oldAgentFailure };
   const missing = missingFeature(reply, recipient);
   if (missing !== undefined) return { kind: 'FAILED', reason: 'FEATURE_MISSING', message: missing };
   if (configuration.size > 0 || files.length > 0 || issueCertificate) return undefined;
   return { kind: 'FAILED', reason: 'EMPTY_CONFIGURATION', message: 'the helper returned no configuration' };
+}
+
+export function namesSupportedAgent({ managed }: HelperReply): boolean {
+  const release = managed?.agent_release;
+  return release !== undefined && !isOldRelease(release.version);
 }
 
 function missingFeature(reply: HelperReply, node: NodeSupport): string | undefined {
@@ -189,7 +195,7 @@ function whyNotManageable(managed: ManagedSettings, node: NodeSupport): string |
   const { agent_release: release } = managed;
   if (release === undefined) return undefined;
   if (isOldRelease(release.version))
-    return `agent_release names ${release.version}, which is too old; name ${oldestAgent} or later`;
+    return `agent_release names ${release.version}, which is too old; name ${oldestRelease} or later`;
   if (architecture === undefined) return undefined;
   if (architecture === null)
     return 'the configuration has agent_release, but the agent cannot replace itself; install it from an agent package, and run it with its systemd unit';

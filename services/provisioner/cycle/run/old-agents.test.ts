@@ -11,7 +11,7 @@ test.each([
   [true, '0.7.0', undefined],
   [true, '0.10.0', undefined],
   [true, '1.0.0-rc.1', undefined],
-  [true, '0.6.1', 'FEATURE_MISSING'],
+  [true, '0.6.1', 'AGENT_TOO_OLD'],
   [false, '0.6.0', 'FEATURE_MISSING'],
 ])(
   'with an old agent: %s and the agent_release %s, the refusal is %s',

@@ -1,7 +1,7 @@
 // Detects the findings that come from a confirmed node's assessment, which is the stored summary of its plan.
 
 import { findCause } from '../../../../shared/model/causes.ts';
-import { oldestAgent } from '../../model/agent-support.ts';
+import { oldestRelease } from '../../../../shared/model/oldest-release.ts';
 import { hasUncertainFiles } from '../../model/failed-update.ts';
 import type { Assessment } from '../../model/node-record.ts';
 import { refusalReason } from '../../model/outcome.ts';
@@ -44,7 +44,7 @@ export function frozen({ record: { assessment } }: Subject): Detected {
 
 export function agentTooOld({ record: { assessment } }: Subject): Detected {
   if (!assessment?.hasOldAgent) return undefined;
-  return { cause: `has an agent older than ${oldestAgent}, which gets only renewals and its own upgrade` };
+  return { cause: `has an agent older than ${oldestRelease}, which gets only renewals and its own upgrade` };
 }
 
 /** The reasons that have a finding of their own. */

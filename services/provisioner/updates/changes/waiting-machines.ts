@@ -15,7 +15,7 @@ import { isUntried, needsFirstNode } from '../rollouts/slots.ts';
 import type { Change, EarlierFailures, Machines } from './change.ts';
 
 /** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
-type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED';
+type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED' | 'UNFINISHED';
 
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
@@ -71,7 +71,7 @@ export class WaitingMachines {
       if (outcome === 'CONFIGURED') next.configured += 1;
       else if (outcome === 'FAILED' && record !== undefined) addFailure(next, record, earlier);
       else if (outcome === 'SKIPPED') next.skipped += 1;
-      else if (isLate) next.unfinished += 1;
+      else if (outcome === 'UNFINISHED' || isLate) next.unfinished += 1;
       else this.#awaited.push(identity);
     }
     this.#machines = { ...next, awaited: this.#awaited.length };
@@ -132,6 +132,7 @@ function outcomeOf(record: NodeRecord, earlier: string, change: Change, since: n
     const isFromChange = reason === 'PROFILE_FAILED' ? earlier !== reason : hasRevision;
     if (isFromChange) return 'FAILED';
   }
+  if (hasRun && reason === 'AGENT_TOO_OLD') return 'UNFINISHED';
   if (state === 'WAITING' || state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return 'AWAITED';
   if (hasRun && hasRevision && findCause(reason)?.isOverdue) return 'AWAITED';
   const hasGone = released?.cause === 'GONE' && released.at >= (run?.startedAt ?? 0);

@@ -4,7 +4,7 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
 import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
-import { isOldRelease } from '../../model/agent-support.ts';
+import { isOldRelease } from '../../../../shared/model/oldest-release.ts';
 import type { HelperInput } from '../../model/helper.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 
@@ -44,7 +44,7 @@ const schema = z.object({
   nodeArchitecture: z.enum(architectures).nullable().catch(null),
 });
 
-/** The stored format has these flags, and a provisioner of 0.7.0 takes a missing one for a feature that the node lacks. */
+/** Stored for every node, because a provisioner of 0.7.0 treats a missing flag as a feature that the node lacks. */
 const requiredFeatures = {
   nodeSupportsNamedCertificates: true,
   nodeSupportsSecrets: true,

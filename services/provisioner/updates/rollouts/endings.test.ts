@@ -1,6 +1,14 @@
 import { describe, expect, test } from 'vitest';
 import { RolloutSite, refusal } from '../../../../test/support/harnesses/rollout-harness.ts';
 import { formatFingerprint, frozen } from '../../model/fingerprint.ts';
+import { classifyRefusal } from './endings.ts';
+
+test('a reprovisioning fails for an agent that is too old, and goes on', () => {
+  expect(classifyRefusal({ reason: 'AGENT_TOO_OLD', message: '' }, 'REPROVISION', undefined)).toMatchObject({
+    result: { result: 'FAILED' },
+    isExemptFromLimit: true,
+  });
+});
 
 describe('a frozen node', () => {
   test.each(['UPDATE', 'REPROVISION'] as const)('is skipped by %s without a request', async (operation) => {

@@ -34,7 +34,7 @@ export function classifyRefusal(
   }
   const result = (operations[operation].skippedReasons.includes(reason) ? skipped : failed)(reason, message);
   const mayBeAbsent = reason === 'UNREACHABLE' && record !== undefined && canBeAbsent(operation, record);
-  return mayBeAbsent ? endingOf(result) : { kind: 'RESULT', result };
+  return mayBeAbsent || reason === 'AGENT_TOO_OLD' ? endingOf(result) : { kind: 'RESULT', result };
 }
 
 /** Returns the ending for the result of an update. */

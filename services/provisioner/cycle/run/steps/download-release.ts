@@ -3,6 +3,7 @@
 
 import type { DownloadProgress } from '../../../../../shared/model/agent-upgrade.ts';
 import { downloadDeferral } from '../../../model/agent-upgrade.ts';
+import { namesSupportedAgent } from '../decision.ts';
 import { asCaller, callNode } from '../retry/retry-loop.ts';
 import { type RunContext, required, type StepResult } from '../run-context.ts';
 import { wait } from '../wait.ts';
@@ -14,7 +15,7 @@ const retryAfterMs = 20_000;
 
 /** An agent without the feature downloads the release during its activation. */
 export function needsDownload({ node, reply }: RunContext): boolean {
-  return node?.features.downloads === true && reply?.managed?.agent_release !== undefined;
+  return node?.features.downloads === true && reply !== undefined && namesSupportedAgent(reply);
 }
 
 export function downloadOrDefer(run: RunContext, maxAttempts: number): Promise<StepResult> {

@@ -244,7 +244,7 @@ export interface Features {
     | boolean
     | undefined;
   /**
-   * True if the agent accepts an EC key in ConfigureRequest.key_pem. The provisioner takes an agent without it for older
+   * True if the agent accepts an EC key in ConfigureRequest.key_pem. The provisioner treats an agent without it as older
    * than 0.7.0, and sends it only renewals and its own upgrade.
    */
   ecKeys?: boolean | undefined;
