@@ -174,6 +174,7 @@ export const runFailures = {
       step('EDIT', 'If the node is managed, set agent_release in SOURCE instead'),
     ],
     rollout: 'EXEMPT',
+    isWithdrawn: true,
   },
   FEATURE_MISSING: {
     meaning: 'the agent lacks a required feature',

@@ -97,3 +97,12 @@ test("a helper's own keys of the same names are ignored, and so are empty settin
     /^managed_agent: has the unknown key "managed"/,
   );
 });
+
+test.each([
+  ['0.6.0', 1],
+  ['0.7.0', 0],
+])('the agent_release %s gets %i warnings', async (version, count) => {
+  const release = `agent_release: { version: ${version}, amd64: { url: "http://a", sha256: ${sha256} } }`;
+  const { warnings } = await loaded(`${service()}    ${release}\n`);
+  expect(warnings.filter((each) => each.includes('agent_release'))).toHaveLength(count);
+});

@@ -2,6 +2,7 @@
 
 import { parseIdentity } from '../../../../shared/model/identity.ts';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
+import { isOldRelease, oldestRelease } from '../../../../shared/model/oldest-release.ts';
 import type { NodeKeysMode } from '../../model/binding.ts';
 import type { CertificateSettings } from '../../model/certificate-settings.ts';
 import type { Profile, ProfileSet } from './profile-set.ts';
@@ -149,6 +150,9 @@ function warningsOf(
       'cannot deliver its secrets, because node_keys is off',
     unreadable !== undefined &&
       `gives ${unreadable.path} a group that cannot read it, because a file with a secret has mode 0600; set mode: 0640`,
+    isOldRelease(settings.agent_release?.version ?? '') &&
+      configures &&
+      `fails for every node, because its agent_release is older than ${oldestRelease}`,
     lacks('upgrades', 'upgrade'),
     lacks('ed25519', 'server_claims'),
   ].filter((warning) => warning !== false);
