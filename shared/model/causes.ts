@@ -168,13 +168,12 @@ export const runFailures = {
     remedy: 'Nothing, if the node is configured. Otherwise, return it to provisioning mode',
   },
   AGENT_TOO_OLD: {
-    meaning: 'its agent is too old',
+    meaning: 'its agent was too old',
     remedy: [
       "Upgrade the agent's package on the node",
       step('EDIT', 'If the node is managed, set agent_release in SOURCE instead'),
     ],
     rollout: 'EXEMPT',
-    isWithdrawn: true,
   },
   FEATURE_MISSING: {
     meaning: 'the agent lacks a required feature',

@@ -5,7 +5,7 @@ import type { NodeFeatures } from './node-agent.ts';
 
 export const oldAgentFailure = {
   reason: 'AGENT_TOO_OLD',
-  message: `the node's agent is older than ${oldestRelease}; upgrade its package, or set agent_release if the node is managed and enrolled`,
+  message: `the node's agent is older than ${oldestRelease}; upgrade its package, or set agent_release if the node is managed`,
 } as const;
 
 /** Decides by a feature that is new in that release, because an upgrade hook can change the version that a node reports. */

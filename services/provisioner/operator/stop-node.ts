@@ -4,6 +4,7 @@ import { backoffMs } from '../../../shared/async/backoff.ts';
 import { sleep } from '../../../shared/async/clock.ts';
 import type { Random } from '../../../shared/async/random.ts';
 import type { BootId, Identity, RunId } from '../../../shared/model/identity.ts';
+import { oldestRelease } from '../../../shared/model/oldest-release.ts';
 import type { Secret } from '../../../shared/trust/secret.ts';
 import type { Fences } from '../cycle/run/fences.ts';
 import { classifyFailure, mayHaveHadEffect } from '../cycle/run/retry/retry-policy.ts';
@@ -90,7 +91,7 @@ export async function stopNode(
         throw new ControlError('NOT_NOW', 'JOIN_JWT_MISSING', message);
       }
       if (action === 'REPROVISION' && isOldAgent(identified.found.features)) {
-        const message = `${identity} was sent no command, because it could stay unconfigured: ${oldAgentFailure.message}`;
+        const message = `${identity} was sent no command, because it could stay unconfigured: its agent is older than ${oldestRelease}; first upgrade the agent`;
         throw new ControlError('NOT_NOW', oldAgentFailure.reason, message);
       }
       const { address, certificateSha256, found } = identified;

@@ -113,5 +113,5 @@ function unsupersededRenewal({ update, renewal }: NodeRecord): RecordedUpdate | 
 function hasLastingCause({ profile, assessment }: NodeRecord, { reason }: Failure): boolean {
   if (reason === refusalReason && profile) return assessment?.reason === refusalReason;
   // Only a renewal that needs the profile's reply fails for this reason, and it fails again until the file appears.
-  return reason === 'SECRET_MISSING' || reason === 'AGENT_TOO_OLD' || !isWithdrawn(reason);
+  return reason === 'SECRET_MISSING' || !isWithdrawn(reason);
 }

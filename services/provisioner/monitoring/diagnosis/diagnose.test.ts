@@ -100,6 +100,25 @@ it.each([
   ]);
 });
 
+it.each([
+  [{ condition: 'UNKNOWN', isBlocked: true, reason: 'AGENT_TOO_OLD', hasOldAgent: true }, 'AGENT_TOO_OLD'],
+  [{ condition: 'OUTDATED' }, 'OUTDATED'],
+  [{ condition: 'CURRENT' }, 'UPDATE_FAILED'],
+] as const)('gives a refused update of an old agent one finding: %j has %s', (assessment, code) => {
+  const update = attempt('FAILED', now, 'AGENT_TOO_OLD');
+  const installation = {
+    runId: runIdAt(hours(-100)),
+    credentials: [],
+  } as unknown as NodeRecord['installation'];
+  const record = {
+    update,
+    installation,
+    checkIn: checkedIn(now),
+    assessment: { ...assessment, message: '' },
+  };
+  expect(reasons(record)).toEqual([code]);
+});
+
 it('advises a forced update after a failed rollback, because a revert alone sends nothing', () => {
   expect(problems({ update: attempt('FAILED', now, 'ROLLBACK_FAILED') })).toMatchObject([
     { code: 'ROLLBACK_FAILED', advice: expect.stringMatching(/workload.*"slipway update n1 --force"$/) },

@@ -180,7 +180,7 @@ const table = {
     health: 'FAILING',
     title: 'failed an update',
     meaning:
-      "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE`, `PROFILES_CHANGED`, `SECRET_MISSING` or `AGENT_TOO_OLD` was withdrawn, and does not count",
+      "The last update failed. Ends when one succeeds, or when you fix or revert the node's content in the profiles. An update that ended as `CANCELLED`, `SITE_UNAVAILABLE`, `PROFILES_CHANGED` or `SECRET_MISSING` was withdrawn, and does not count",
     advice: updates.retry,
     follows: ['ROLLBACK_FAILED'],
     startsWithRemedy: true,

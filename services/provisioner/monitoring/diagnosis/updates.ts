@@ -76,6 +76,9 @@ export function updateFailed(subject: Subject): Detected {
   // After a fix or a revert, no update may follow that would clear the failure.
   if (record.assessment?.supersedes === failure.runId) return undefined;
   if (!failure.force && record.profile && record.assessment?.condition === 'CURRENT') return undefined;
+  // The finding about the agent explains its refusal. After the upgrade, the node is only outdated.
+  const hasOtherFinding = record.assessment?.hasOldAgent || record.assessment?.condition === 'OUTDATED';
+  if (failure.reason === 'AGENT_TOO_OLD' && hasOtherFinding) return undefined;
   const occurrence = describeFailure(subject, failure, 'be updated');
   // An update without --force sends nothing after a revert, which would leave the workload down.
   const needsForce = failure.force || failure.reason === 'ROLLBACK_FAILED';

@@ -33,7 +33,7 @@ export function whyNotFailed(
     return 'an operator has stopped or resumed its rollout';
   if (machines?.isOverLimit) return undefined;
   if (stop === undefined && machines?.repeated && machines.repeated === machines.failed)
-    return 'a machine that has failed was already failing before the change';
+    return 'a machine that has failed was already failing before the change, or has an agent that is too old';
   if (stop === undefined) return 'its failures did not reach the limit of --max-failures';
   if (['PAUSED', 'NOT_READY'].includes(stop.reason))
     return 'its rollout stopped because the site was paused or not ready';

@@ -81,8 +81,11 @@ test.each([
   expect(await countsAfter(waitMs, failed(reason), earlier)).toEqual(counters);
 });
 
-test('counts a machine whose agent is too old as unfinished, so that the change does not succeed', async () => {
-  expect(await countsAfter(0, failed('AGENT_TOO_OLD', { revision: undefined }))).toEqual(['unfinished']);
+test('fails the change for a machine whose agent is too old, without counting towards the limit', async () => {
+  expect(await countsAfter(0, failed('AGENT_TOO_OLD', { revision: undefined }))).toEqual([
+    'failed',
+    'repeated',
+  ]);
 });
 
 test('does not wait for a machine that has stopped answering', async () => {

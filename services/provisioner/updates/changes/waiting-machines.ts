@@ -15,7 +15,7 @@ import { isUntried, needsFirstNode } from '../rollouts/slots.ts';
 import type { Change, EarlierFailures, Machines } from './change.ts';
 
 /** EARLIER: the machine has received an earlier revision, and is therefore left to the rollout. */
-type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED' | 'UNFINISHED';
+type Outcome = 'CONFIGURED' | 'EARLIER' | 'FAILED' | 'AWAITED' | 'SKIPPED';
 
 /** A machine without a host gets its run only with its next report. */
 const firstRunMs = 90_000;
@@ -38,7 +38,9 @@ export class WaitingMachines {
     this.#awaited = [...machines.keys()].filter(
       (name) => !failures.some(({ identity }) => identity === name),
     );
-    const repeated = failures.filter(({ identity }) => machines.get(identity)).length;
+    const repeated = failures.filter(({ identity, reason }) =>
+      predatesChange(reason, machines.get(identity)),
+    ).length;
     this.#machines = {
       ...stored,
       configured: 0,
@@ -71,7 +73,7 @@ export class WaitingMachines {
       if (outcome === 'CONFIGURED') next.configured += 1;
       else if (outcome === 'FAILED' && record !== undefined) addFailure(next, record, earlier);
       else if (outcome === 'SKIPPED') next.skipped += 1;
-      else if (outcome === 'UNFINISHED' || isLate) next.unfinished += 1;
+      else if (isLate) next.unfinished += 1;
       else this.#awaited.push(identity);
     }
     this.#machines = { ...next, awaited: this.#awaited.length };
@@ -106,9 +108,14 @@ export function failureText({ failed, failures }: Machines): string {
   return `the first configuration failed on ${failures[0]?.identity}${others}`;
 }
 
+/** Returns true if the machine would have failed without the change. @param earlier the reason of its failure before */
+function predatesChange(reason: string, earlier = ''): boolean {
+  return earlier !== '' || reason === 'AGENT_TOO_OLD';
+}
+
 function addFailure(machines: Machines, record: NodeRecord, earlier: string): void {
   const { identity, reason, message, profile } = record;
-  const wasFailingBefore = earlier !== '';
+  const wasFailingBefore = predatesChange(reason, earlier);
   const newFailures = machines.failed - machines.repeated;
   const position = wasFailingBefore ? machines.failed : newFailures;
   machines.failures = machines.failures
@@ -132,7 +139,7 @@ function outcomeOf(record: NodeRecord, earlier: string, change: Change, since: n
     const isFromChange = reason === 'PROFILE_FAILED' ? earlier !== reason : hasRevision;
     if (isFromChange) return 'FAILED';
   }
-  if (hasRun && reason === 'AGENT_TOO_OLD') return 'UNFINISHED';
+  if (hasRun && reason === 'AGENT_TOO_OLD') return 'FAILED';
   if (state === 'WAITING' || state === 'RUNNING' || state === 'AWAITING_CONFIRMATION') return 'AWAITED';
   if (hasRun && hasRevision && findCause(reason)?.isOverdue) return 'AWAITED';
   const hasGone = released?.cause === 'GONE' && released.at >= (run?.startedAt ?? 0);

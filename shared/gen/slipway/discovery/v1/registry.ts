@@ -238,7 +238,10 @@ export interface ActivationFailure {
   cause?:
     | string
     | undefined;
-  /** True if the agent knows the value of every secret in its files, old and new, and has masked them in `message`. */
+  /**
+   * True if the agent knows the value of every secret in its files, old and new, and has masked them in `message`.
+   * It does not cover the output of a new agent's trial.
+   */
   secretsMasked?: boolean | undefined;
 }
 
