@@ -17,6 +17,7 @@ import { matchDeliveries } from '../../model/delivery-match.ts';
 import { changesBetween, isUnchanged } from '../../model/update-changes.ts';
 import { decodeEntry, encodeEntry } from './delivery-entry.ts';
 import { readDigestKeyFile } from './digest-key.ts';
+import { lacksAgentCheck } from './stored-input.ts';
 
 const n1 = identity('n1');
 const run = (id: string) => id as RunId;
@@ -261,4 +262,14 @@ test('keeps the fields of a later release when it amends the deliveries', async 
     later: 1,
     deliveries: [{ ...delivery, refused: true }],
   });
+});
+
+test('adds the check of the agent to a stored input that lacks it, although the facts are the same', async () => {
+  const { deliveries } = memoryDeliveries();
+  const input = inputFor('n1');
+  await deliveries.store(n1, await deliveries.describe(run('a'), input, replyOf()));
+  const isLacking = async () => (await deliveries.list(n1)).map((each) => lacksAgentCheck(each, n1));
+  expect(await isLacking()).toEqual([true]);
+  await deliveries.storeFacts(n1, input.inventory, { nodeHasOldAgent: true });
+  expect(await isLacking()).toEqual([false]);
 });

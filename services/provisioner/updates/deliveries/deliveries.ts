@@ -22,7 +22,7 @@ import {
 } from './delivery-entry.ts';
 import { storedDigestKey } from './digest-key.ts';
 import { digestsOf, keyedDigest } from './digests.ts';
-import { packInput, unpackInput } from './stored-input.ts';
+import { lacksAgentCheck, packInput, unpackInput } from './stored-input.ts';
 
 export interface StoredDeliveriesOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly config: {
@@ -117,7 +117,7 @@ export class StoredDeliveries implements Deliveries {
   storeFacts(identity: Identity, inventory: Inventory, support?: NodeSupport): Promise<void> {
     const { factsDigest } = inventory;
     return this.amend(identity, (delivery) => {
-      if (delivery.factsDigest === factsDigest) return delivery;
+      if (delivery.factsDigest === factsDigest && !lacksAgentCheck(delivery, identity)) return delivery;
       const input = delivery.input === undefined ? undefined : unpackInput(delivery.input, { identity });
       return { ...delivery, factsDigest, input: input && packInput({ ...input, ...support, inventory }) };
     });

@@ -20,15 +20,12 @@ test('stores the flags without which a member of 0.7.0 would refuse the node', (
 });
 
 test.each([
-  ['0.6.0', undefined, true],
-  ['0.7.0', undefined, false],
-  ['0.1.0', true, false],
-  ['2.0.0', false, true],
-])(
-  'reads the version %s with the stored flag %s as an old agent: %s',
-  (version, nodeSupportsEcKeys, isOld) => {
-    const stored = { ...storedFields(false), nodeSupportsEcKeys, inventory: { ...input.inventory, version } };
-    const encoded = deflateRawSync(JSON.stringify(stored)).toString('base64');
-    expect(unpackInput(encoded, input)?.nodeHasOldAgent).toBe(isOld);
-  },
-);
+  [undefined, undefined],
+  [true, false],
+  [false, true],
+])('reads the stored flag %s as an old agent: %s, and stores it again', (nodeSupportsEcKeys, isOld) => {
+  const encoded = deflateRawSync(JSON.stringify({ ...storedFields(false), nodeSupportsEcKeys }));
+  const unpacked = unpackInput(encoded.toString('base64'), input) ?? expect.fail();
+  expect(unpacked.nodeHasOldAgent).toBe(isOld);
+  expect(unpackInput(packInput(unpacked) ?? '', input)?.nodeHasOldAgent).toBe(isOld);
+});

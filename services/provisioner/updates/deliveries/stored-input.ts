@@ -4,7 +4,8 @@ import { deflateRawSync, inflateRawSync } from 'node:zlib';
 import * as z from 'zod';
 import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
-import { isOldRelease } from '../../../../shared/model/oldest-release.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
+import type { Delivery } from '../../model/delivery.ts';
 import type { HelperInput } from '../../model/helper.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 
@@ -66,7 +67,7 @@ function pack({ identity: _, previous: __, key, nodeHasOldAgent, ...rest }: Help
     factsDigest: undefined,
     renewalDue: undefined,
   };
-  const features = { ...requiredFeatures, nodeSupportsEcKeys: !nodeHasOldAgent };
+  const features = { ...requiredFeatures, nodeSupportsEcKeys: negate(nodeHasOldAgent) };
   const json = Buffer.from(JSON.stringify({ ...rest, ...features, inventory, key: keyAsText }));
   if (json.length > maxJsonBytes) return undefined;
   const compressed = deflateRawSync(json);
@@ -82,10 +83,18 @@ export function unpackInput(
     const json = inflateRawSync(Buffer.from(encoded, 'base64'), { maxOutputLength: maxJsonBytes });
     const previous = confirmed && { at: confirmed.at, runId: confirmed.runId, requested: true };
     const { nodeSupportsEcKeys, ...input } = schema.parse(JSON.parse(json.toString()));
-    // An input that a release before 0.7.0 stored lacks the flag, whichever agent the node has.
-    const isSupported = nodeSupportsEcKeys ?? !isOldRelease(input.inventory.version);
-    return { ...input, nodeHasOldAgent: !isSupported, identity, previous };
+    return { ...input, nodeHasOldAgent: negate(nodeSupportsEcKeys), identity, previous };
   } catch {
     return undefined;
   }
+}
+
+/** Returns true if a release before 0.7.0 stored the input, which then does not show whether the node's agent is too old. */
+export function lacksAgentCheck({ input }: Delivery, identity: Identity): boolean {
+  const unpacked = input === undefined ? undefined : unpackInput(input, { identity });
+  return unpacked !== undefined && unpacked.nodeHasOldAgent === undefined;
+}
+
+function negate(flag: boolean | undefined): boolean | undefined {
+  return flag === undefined ? undefined : !flag;
 }

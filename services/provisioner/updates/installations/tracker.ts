@@ -22,6 +22,7 @@ import { logMarkOf } from '../../model/restored.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import { installed } from '../../state/records/apply-installation.ts';
 import type { NodeRecords } from '../../state/records/node-records.ts';
+import { lacksAgentCheck } from '../deliveries/stored-input.ts';
 import type { Assessor } from './assessor.ts';
 import type { Inspector } from './inspector.ts';
 
@@ -41,6 +42,8 @@ interface Report extends NodeReport, Pick<CheckIn, 'installationDigest' | 'facts
 }
 
 const readRetryMs = 10_000;
+/** A stored report key of another version does not match, so the node's next check-in is read again. */
+const keyVersion = 2;
 
 export class InstallationTracker {
   readonly #options: TrackerOptions;
@@ -66,7 +69,7 @@ export class InstallationTracker {
     const { records, logId, log } = this.#options;
     const { identity, bootId } = node;
     const { installation, installationDigest, factsDigest } = checkIn;
-    const ids = [logMarkOf(logId()), bootId.slice(-8), runId.slice(-8)];
+    const ids = [logMarkOf(logId()), keyVersion, bootId.slice(-8), runId.slice(-8)];
     const key = [...ids, installationDigest, factsDigest, Number(installation !== undefined)].join();
     const record = records.get(identity);
     const isRepeat = record?.installation?.reportKey === key && installedRun(record) === runId;
@@ -142,7 +145,7 @@ export class InstallationTracker {
     const lacksFacts =
       factsDigest !== undefined &&
       match.installed !== undefined &&
-      match.installed.factsDigest !== factsDigest;
+      (match.installed.factsDigest !== factsDigest || lacksAgentCheck(match.installed, record.identity));
     const superseded = supersededIds(stored, match.credentials, clock.now());
     // A check-in without details must not end the findings about the node's services.
     const { unstoppedServices } = installation ?? record.installation ?? {};
