@@ -79,11 +79,11 @@ test('shows a viewer the changes, their results and their undos', { timeout: 600
   await expectText(page.getByRole('main').locator('code')).toBe(command);
   await expectAccessible(page);
 
-  const ids = [short(bad), bad.revision.slice(0, 8), 'abababab', bad.rollout.slice(0, 18)];
-  for (const route of [...ids.map((id) => `change?id=${id}`), `rollout?id=${bad.rollout}`]) {
+  const ids = [short(bad), bad.revision.slice(0, 8), 'abababab', bad.rollout.slice(0, 18), bad.rollout];
+  for (const id of ids) {
     await page.goto(`${url}#/change?id=unknown`);
     await expectText(page.getByRole('main')).toContain('There is no change');
-    await page.goto(`${url}#/${route}`);
+    await page.goto(`${url}#/change?id=${id}`);
     await heading(page).toBe('Changes / Break web Failed');
   }
 

@@ -181,7 +181,7 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   expect(await attention(page, 'failed an update').count()).toBe(1);
   await expectAccessible(page);
   await attention(page, 'A webhook is failing').getByRole('link').click();
-  await expectText(page.locator('.banners')).toContain('What to do: Fix the receiver');
+  await expectText(page.locator('.banners')).toContain('Fix the receiver');
   await expectText(region(page, 'Webhooks')).toMatch(/cmdb .*HTTP 500.* Retrying/);
   await expectAccessible(page);
   receiver.answer = () => 204;

@@ -29,6 +29,7 @@ const failingWarnings: ReadonlySet<string> = new Set([
   'NODE_REFUSED',
   'PROFILE_LOST',
   'SECRET_MISSING',
+  'AGENT_TOO_OLD',
   'UPDATE_BLOCKED',
   'UPDATE_FAILED',
   'AGENT_FELL_BACK',
