@@ -22,6 +22,7 @@ import type { Change, Machines } from './change.ts';
 import { hasPublished, ownResult, publishedBy, readChanges } from './change-history.ts';
 import type { ChangeContext } from './context.ts';
 import { withdrawalTo } from './publications.ts';
+import type { RemainingNodes } from './remaining-nodes.ts';
 import { selectNodes } from './select-nodes.ts';
 import { BreakageError, type ChangeRequest } from './start-change.ts';
 import type { UndoFinder } from './undo.ts';
@@ -29,6 +30,7 @@ import { failureText, machineStop, WaitingMachines } from './waiting-machines.ts
 
 export interface DriverContext extends ChangeContext {
   readonly finder: UndoFinder;
+  readonly remaining: RemainingNodes;
   /** Starts and drives another change. */
   start(request: ChangeRequest, signal: AbortSignal): Promise<void>;
 }

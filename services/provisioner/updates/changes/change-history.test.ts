@@ -3,8 +3,10 @@ import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
 import type { NodeRecord } from '../../model/node-record.ts';
 import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
+import type { RolloutSite } from '../rollouts/context.ts';
 import { type ChangeHistory, findChange, readChanges } from './change-history.ts';
 import { ContentResults, type ContentResultsOptions } from './content-results.ts';
+import { RemainingNodes } from './remaining-nodes.ts';
 
 const revision = 'bbbbbbbbbbbbbbbb';
 const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, startedAt: 1, title: 'Edit' };
@@ -12,7 +14,14 @@ const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, started
 function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEEDED', content = revision) {
   const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0, [result]: 1 };
   const head = { id: randomUUID(), operation: 'UPDATE', state: 'FINISHED', revision: content };
-  return { ...head, startedAt, counts, results: [{ identity, result, reason: 'ACTIVATION_FAILED' }] };
+  const selection = { nodes: 1, next: 1, returned: [] };
+  return {
+    ...head,
+    ...selection,
+    startedAt,
+    counts,
+    results: [{ identity, result, reason: 'ACTIVATION_FAILED' }],
+  };
 }
 
 type Rollout = ReturnType<typeof rollout>;
@@ -32,6 +41,10 @@ async function resultWith(
     store: { list: async () => [{ ...change, rollout: rollouts.at(-1)?.id }] },
     revisions: { history: async () => ({ publications: [{ id: revision, at: 1, prefix: 'c1' }] }) },
     rolloutSite: { store: { list: async () => rollouts } },
+    remaining: new RemainingNodes({
+      store: { latestResults, identities: async () => [] },
+      records: async () => nodes,
+    } as unknown as RolloutSite),
     results: {
       failedIn: results.failedIn.bind(results),
       failedUpdates: async () => unresolved.map((id) => ({ failure: { rollout: id } })),
@@ -69,6 +82,28 @@ test('a failure that is reported while its rollout stops still counts when the r
   expect(await resultWith([{ ...stopping, state: 'STOPPED', counts: { ...counts, UNFINISHED: 1 } }])).toBe(
     'FAILED',
   );
+});
+
+test.each([
+  { reason: 'AGENT_TOO_OLD', condition: 'CURRENT', expected: 'INCOMPLETE' },
+  { reason: 'ABSENT', result: 'UNFINISHED', condition: 'CURRENT', expected: 'INCOMPLETE' },
+  { reason: '', result: 'UNFINISHED', condition: 'CURRENT', expected: 'SUCCEEDED' },
+  { reason: 'TIMEOUT', condition: 'OUTDATED', expected: 'INCOMPLETE' },
+  { reason: 'TIMEOUT', condition: 'CURRENT', expected: 'SUCCEEDED' },
+])(
+  'after a success on another node, a change that left a node with $reason is $expected if that node is $condition',
+  async ({ reason, result = 'FAILED', condition, expected }) => {
+    const own = { ...failure, results: [{ identity: 'web1', result, reason }] } as Rollout;
+    const node = { identity: 'web1', state: 'CONFIRMED', profile: 'web', assessment: { condition } };
+    expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), own], [], [node])).toBe(expected);
+    expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), own], [], [node])).toBe('SUCCEEDED');
+  },
+);
+
+test('a change stays successful if a later update of an updated node is refused', async () => {
+  const refused = rollout(3, 'web1', 'FAILED');
+  const later = { ...refused, results: refused.results.map((each) => ({ ...each, reason: 'NODE_BUSY' })) };
+  expect(await resultWith([later, rollout(2, 'web1', 'SUCCEEDED')])).toBe('SUCCEEDED');
 });
 
 test('a later success on another node does not end a failure', async () => {

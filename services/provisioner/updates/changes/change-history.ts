@@ -8,8 +8,11 @@ import { isActive, type Rollout } from '../rollouts/rollout.ts';
 import { type Change, type ChangeResult, excerptOf } from './change.ts';
 import type { ChangeContext } from './context.ts';
 import { inferPublication } from './infer-publication.ts';
+import type { RemainingNodes } from './remaining-nodes.ts';
 
-type Sources = Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'>;
+interface Sources extends Pick<ChangeContext, 'store' | 'revisions' | 'rolloutSite' | 'results'> {
+  readonly remaining: RemainingNodes;
+}
 
 export interface ListedChange extends Omit<Change, 'options' | 'scope' | 'driver' | 'storeId' | 'base'> {
   readonly title: string;
@@ -49,6 +52,7 @@ export async function readChanges({
   revisions,
   rolloutSite,
   results,
+  remaining,
 }: Sources): Promise<ChangeHistory> {
   // A change is stored before its publication, so this order finds the change of every publication.
   const history = await revisions.history();
@@ -86,7 +90,7 @@ export async function readChanges({
       // Callers take awaited machines without a rollout to mean that none will follow.
       machines: change.phase === 'SELECTING' && own === undefined ? undefined : change.machines,
       rollout: change.phase === 'ENDED' ? change.rollout : own?.id,
-      result: resultOf(change, rollouts, hasFailed),
+      result: await resultOf(change, rollouts, hasFailed, remaining),
       failedNodes,
       undoneBy,
       undoDeclined: change.undoDeclined ?? (lacksUndo ? endedBeforeFailure : undefined),
@@ -164,17 +168,27 @@ function rolloutsOf(
   return updates.filter((each) => each.id === change.rollout || isRelated(each));
 }
 
-function resultOf(change: Known, rollouts: readonly Rollout[], hasFailed: boolean): ChangeResult {
+/**
+ * A later rollout completes a change only by finishing the nodes that an earlier one has left. The change stays incomplete
+ * if it does not know those nodes, as after a stop before its rollout began.
+ */
+async function resultOf(
+  change: Known,
+  rollouts: readonly Rollout[],
+  hasFailed: boolean,
+  remaining: RemainingNodes,
+): Promise<ChangeResult> {
   const own = rollouts.find(({ id }) => id === change.rollout);
   const isAwaiting = change.phase !== 'ENDED' && (own === undefined || Boolean(change.machines?.awaited));
   if (isAwaiting || (own && isActive(own))) return 'RUNNING';
   const stored = change.result ?? (change.stop ? 'INCOMPLETE' : 'NO_UPDATES');
-  const results = [
-    ...rollouts.map((each) => (each === own ? ownResult(change, own) : resultOfRollout(each))),
-    ...(own ? [] : [stored]),
-  ];
-  if (hasFailed || results.includes('FAILED')) return 'FAILED';
-  return results.find((result) => result !== 'NO_UPDATES') ?? 'NO_UPDATES';
+  const withoutRollouts = own ? ownResult(change, undefined) : stored;
+  if (hasFailed || withoutRollouts === 'FAILED') return 'FAILED';
+  if (rollouts.some(isActive)) return 'RUNNING';
+  if (withoutRollouts === 'INCOMPLETE') return 'INCOMPLETE';
+  const hasLeftNodes = rollouts.some((each) => resultOfRollout(each) === 'INCOMPLETE');
+  if (hasLeftNodes && (rollouts.length === 1 || (await remaining.existIn(rollouts)))) return 'INCOMPLETE';
+  return rollouts.some(({ counts }) => counts.SUCCEEDED > 0) ? 'SUCCEEDED' : withoutRollouts;
 }
 
 /** Returns the result of a change's own rollout and waiting machines, provided that no update has failed on its content. */

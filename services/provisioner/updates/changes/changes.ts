@@ -24,6 +24,7 @@ import { type ChangePage, planPage } from './change-plan.ts';
 import { profileWithFailure } from './content-results.ts';
 import type { ChangeContext } from './context.ts';
 import { publicationOf, type Withdrawal, withdrawalTo } from './publications.ts';
+import { RemainingNodes } from './remaining-nodes.ts';
 import { Scope, type ScopeOptions } from './scope.ts';
 import { type ChangeRequest, startChange } from './start-change.ts';
 import { type FoundUndo, noUndoMessage, UndoFinder } from './undo.ts';
@@ -68,6 +69,7 @@ export class Changes {
       ...context,
       signal: this.#closed.signal,
       finder: new UndoFinder(context),
+      remaining: new RemainingNodes(context.rolloutSite),
       start: (request, signal) => this.#start(request, signal),
     };
   }

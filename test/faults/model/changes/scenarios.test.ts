@@ -275,6 +275,26 @@ test('a change that is stopped before its rollout exists updates no node', async
   await scene.settle();
   expect(await listed(scene, id)).toMatchObject({ result: 'INCOMPLETE', stop: { reason: 'OPERATOR' } });
   expect(configsOf(scene)).toEqual(['db 0', 'web 0', 'web 0']);
+  await applyAndSettle(scene, {}, only('web1'));
+  expect((await listed(scene, id)).result).toBe('INCOMPLETE');
+});
+
+test('a stopped change succeeds only once later updates have reached every node that it left', async () => {
+  const scene = await Scene.open({ nodes: ['web1', 'web2', 'web3'] });
+  const id = await apply(scene, { web: 'web 1' }, { batchSize: 1 });
+  await scene.until(
+    () => scene.simulation.history.of('web1').lines.includes('UPDATE_FINISHED'),
+    'the update',
+  );
+  await scene.admin.stop(scene.ledger.current ?? expect.fail());
+  await scene.settle();
+  expect(configsOf(scene)).toEqual(['web 1', 'web 0', 'web 0']);
+  await applyAndSettle(scene, {}, only('web2'));
+  expect((await listed(scene, id)).result).toBe('INCOMPLETE');
+  await applyAndSettle(scene, {}, only('web3'));
+  expect((await listed(scene, id)).result).toBe('SUCCEEDED');
+  await applyAndSettle(scene, { web: 'web 2' }, only('web2'));
+  expect((await listed(scene, id)).result).toBe('SUCCEEDED');
 });
 
 test('a repeated ID returns its change, also after a kill and after a later publication', async () => {
