@@ -110,6 +110,12 @@ export class ManagedNode implements Management {
     return this.#downloader.progress;
   }
 
+  /** Ends a new agent's proving time early if its fallback could not finish the activation. See `guardExit`. */
+  begin(): void {
+    const { versions } = this.#options;
+    if (versions?.isUnproven && versions.hasOldFallback) versions.markStable();
+  }
+
   async prepare(next: ManagedSettings | undefined): Promise<string | undefined> {
     const { versions, signal } = this.#options;
     const release = next?.agent_release;

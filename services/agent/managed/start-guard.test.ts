@@ -6,6 +6,7 @@ import type { Clock } from '../../../shared/async/clock.ts';
 import type { Identity } from '../../../shared/model/identity.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { CopiedDiskError } from '../copied-disk-error.ts';
+import { ManagedNode, type ManagedNodeOptions } from './managed-node.ts';
 import { guardExit, guardStart } from './start-guard.ts';
 import { Versions, versionAt } from './versions.ts';
 
@@ -17,8 +18,8 @@ function install(prefix: string, version: string): string {
 }
 
 /** Guards a downloaded version that has just become the current one. */
-function open() {
-  const system = new Versions(install(temporaryDirectory(), '1.0.0'));
+function open(packaged = '1.0.0') {
+  const system = new Versions(install(temporaryDirectory(), packaged));
   const switchTo = (version: string) => {
     const prefix = install(system.prefixFor(version, 'hash'), version);
     system.stage(prefix);
@@ -80,10 +81,12 @@ test.each([
   { end: 'a crash', isProven: true, code: 1, error: new TypeError('bug'), runs: '1.0.0' },
   { end: 'a failed start', isProven: false, code: 1, failsToStart: true, runs: '1.0.0' },
   { end: 'a kill', isProven: false, runs: '1.0.0' },
+  { end: 'a crash', isProven: true, code: 1, error: new TypeError('bug'), packaged: '0.6.0', runs: '1.1.0' },
+  { end: 'a crash', isProven: false, code: 1, error: new TypeError('bug'), packaged: '0.6.0', runs: '0.6.0' },
 ])(
   'the launcher runs $runs after $end five times in a row (proven: $isProven)',
-  ({ isProven, code, error, failsToStart, uptime = 1, runs }) => {
-    const { pollAt, system, upgraded } = open();
+  ({ isProven, code, error, failsToStart, uptime = 1, packaged, runs }) => {
+    const { pollAt, system, upgraded } = open(packaged);
     if (isProven) pollAt(1, {});
     for (let start = 0; start < 5; start++) {
       system.countStart();
@@ -98,6 +101,31 @@ test.each([
     expect(versionAt(system.selected)).toBe(runs);
   },
 );
+
+test.each([
+  { packaged: '0.6.0', runs: '1.1.0' },
+  { packaged: '0.7.0', runs: '0.7.0' },
+])(
+  'the launcher runs $runs if a new agent above $packaged keeps failing in an activation',
+  ({ packaged, runs }) => {
+    const { system, upgraded } = open(packaged);
+    const config = { discovery: [], state_dir: temporaryDirectory() };
+    const node = new ManagedNode({ config, versions: upgraded } as unknown as ManagedNodeOptions);
+    for (let start = 1; start <= 5; start++) system.countStart();
+    node.begin();
+    for (let start = 1; start <= 10; start++) {
+      system.countStart();
+      guardExit(upgraded, new EventEmitter() as NodeJS.Process);
+    }
+    expect(versionAt(system.selected)).toBe(runs);
+  },
+);
+
+test('a supported agent remains a fallback above a package that is too old', () => {
+  const { switchTo, upgraded } = open('0.6.0');
+  expect(upgraded.hasOldFallback).toBe(true);
+  expect(new Versions(switchTo('1.2.0')).hasOldFallback).toBe(false);
+});
 
 test('neither restarts nor abandons an unproven version that refuses a copied disk', () => {
   const { system, upgraded } = open();

@@ -28,6 +28,7 @@ import { syncDirectory } from '../../../shared/files/safe-fs.ts';
 import { readOrEmpty } from '../../../shared/files/text-file.ts';
 import { tryParseJson } from '../../../shared/json.ts';
 import { isNewer, maxFailedStarts } from '../../../shared/model/agent-upgrade.ts';
+import { isOldRelease } from '../../../shared/model/oldest-release.ts';
 
 const home = 'lib/slipway-agent';
 
@@ -133,6 +134,12 @@ export class Versions {
   /** True if this process is a downloaded version that has never been stable. */
   get isUnproven(): boolean {
     return this.isUpgraded && existsSync(this.#path('unproven'));
+  }
+
+  /** True if a fallback would run an agent that the services refuse. */
+  get hasOldFallback(): boolean {
+    const candidates = [this.#path('previous'), this.system].flatMap((prefix) => versionAt(prefix) ?? []);
+    return candidates.every(isOldRelease);
   }
 
   /** The starts that the launcher has counted. */

@@ -143,6 +143,7 @@ export class Activation {
     const { runId } = configuration;
     const update = 'kind' in configuration ? configuration : undefined;
     const kind = update?.kind;
+    management?.begin();
     this.#journal = {
       ...this.#journal,
       run_kind: kind,
@@ -206,7 +207,7 @@ export class Activation {
           targets,
           warnAbout: this.#warnAbout,
         });
-        const { run, services } = this.#serviceRun.describe(transaction);
+        const run = this.#serviceRun.describe(transaction);
         const originals =
           configuration.keepOriginals &&
           saveOriginals(transaction, this.#journal, {
@@ -214,10 +215,7 @@ export class Activation {
             targets,
             warn: this.#warnOfNoOriginal,
           });
-        transaction = this.#save(
-          { ...transaction, phase: 'INSTALLING', originals, services },
-          { hook_run: run },
-        );
+        transaction = this.#save({ ...transaction, phase: 'INSTALLING', originals }, { hook_run: run });
       }
       installFiles(transaction);
       this.#save({ ...transaction, phase: 'ACTIVATED' });

@@ -69,10 +69,7 @@ const transactionSchema = z.object({
   adjusted: z.array(z.object({ path: z.string(), mode: z.int(), uid: z.int(), gid: z.int() })).default([]),
   /** Slipway's own files that become directories, and the reverse. They are renamed until the transaction ends. */
   displaced: z.array(z.string()).default([]),
-  /**
-   * The services to activate. Known from INSTALLING on. An agent without `hook_run`, which can run again after a failed
-   * upgrade, would otherwise commit the files without running any service's hooks, and harm the node.
-   */
+  /** The services to activate, in a transaction that an agent of 0.6.0 or older has stored. Only older-run.ts reads it. */
   services: z.array(z.string()).optional(),
 });
 

@@ -29,6 +29,7 @@ class Machine extends LinuxAgentHarness {
         commit: pass,
         driftedPaths: () => [],
         takeFallback: () => undefined,
+        begin: () => {},
       },
       probe: async () => {
         this.probes++;

@@ -1,6 +1,6 @@
 // Runs the plan for the services of an activation or a rollback, and keeps its progress and its problems in the journal.
 
-import { type Change, findService, touchedServices } from '../../../shared/agent/services/change.ts';
+import type { Change } from '../../../shared/agent/services/change.ts';
 import { planSteps } from '../../../shared/agent/services/plan.ts';
 import { runPlan } from '../../../shared/agent/services/run-plan.ts';
 import {
@@ -41,17 +41,15 @@ export class ServiceRun {
     this.#runner = runner;
   }
 
-  /** Returns the run of a transaction whose files are prepared and not installed, and the services that it activates. */
-  describe(transaction: Transaction): { readonly run: HookRun; readonly services: string[] } {
+  /** Returns the run of a transaction whose files are prepared and not installed. */
+  describe(transaction: Transaction): HookRun {
     const { before, after } = this.#definitions;
-    const run = {
+    return {
       run_id: transaction.run_id,
       machine_start: machineStart(),
       ...describeFiles(transaction, this.#journal.read(), [...before, ...after], changesFile),
       steps: [],
     };
-    const touched = touchedServices(this.#changeOf(run)).map(({ service }) => service.name);
-    return { run, services: touched.filter((name) => findService(after, name) !== undefined) };
   }
 
   /** Returns the run that is unfinished in a stored journal without `hook_run`, if there is one. */
