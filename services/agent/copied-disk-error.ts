@@ -24,7 +24,7 @@ export function describeCopy({ of, changed }: CopiedDisk): string {
 }
 
 /**
- * Returns the lines with the next steps. The variable lasts until the next reboot, so nobody has to remove it.
+ * Returns the lines with the next steps. The variable lasts until the next reboot, so it needs no cleanup.
  *
  * @param identity the name under which the agent would start
  */

@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { parseChecksums } from '../../cli/files/checksum-list.ts';
 import { projectRoot } from '../../cli/files/project-root.ts';
-import { inspectRuntime } from '../../packaging/agent/runtime.ts';
 import { productVersion } from '../../shared/telemetry/version.ts';
 import { unpackNode } from '../support/pinned-node.ts';
 import { previousRelease } from '../support/previous-release.ts';
@@ -147,7 +146,7 @@ test('a managed node upgrades its agent from its profile, and keeps its files', 
 test('a node upgrades its agent from the package, and keeps its key and its configuration', async () => {
   const status = async () => JSON.parse(await db.run('slipway agent status --json'));
   const { nodeKey, configurationDigest } = await status();
-  const install = guide('apt-get install').replace('amd64', inspectRuntime(process.execPath).architecture);
+  const install = guide('apt-get install').replace('amd64', process.arch.replace('x64', 'amd64'));
   await db.run(`curl --noproxy '*' -fsSO ${releaseUrl}/${basename(install.trim())}`);
   await db.run(install);
 
