@@ -18,6 +18,8 @@ function replacesEarlierFailure(record: NodeRecord): boolean {
   const { update, earlierFailure } = record;
   if (update?.state !== 'FAILED' || isWithdrawn(update.reason) || update.reason === 'UNREACHABLE')
     return false;
+  // This refusal changes nothing on the node, so an earlier failure still describes it.
+  if (update.reason === 'AGENT_TOO_OLD' && earlierFailure !== undefined) return false;
   return !isUnanswered(record, earlierFailure) || findCause(update.reason)?.isAfterDelivery === true;
 }
 

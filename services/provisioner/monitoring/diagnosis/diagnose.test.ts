@@ -3,6 +3,7 @@ import type { RunId } from '../../../../shared/model/identity.ts';
 import type { Credential } from '../../../../shared/model/installation.ts';
 import { quietSite } from '../../../../test/support/diagnosis.ts';
 import { nodeRecord } from '../../../../test/support/node-records.ts';
+import { lastFailedUpdate } from '../../model/failed-update.ts';
 import type { NodeRecord, RecordedRun, RecordedUpdate } from '../../model/node-record.ts';
 import { updated } from '../../state/records/apply-update-event.ts';
 import { diagnose } from './diagnose.ts';
@@ -118,6 +119,17 @@ it.each([
   };
   expect(reasons(record)).toEqual([code]);
 });
+
+it.each(['ACTIVATION_FAILED', 'ROLLBACK_FAILED'])(
+  'keeps an earlier %s after refused updates of an old agent',
+  (reason) => {
+    const update = attempt('FAILED', now, 'AGENT_TOO_OLD');
+    const first = nodeRecord('n1', { update, earlierFailure: attempt('FAILED', hours(-5), reason) });
+    const earlierFailure = lastFailedUpdate(first);
+    expect(earlierFailure?.reason).toBe(reason);
+    expect(problems({ update, earlierFailure })).toMatchObject([{ code: 'UPDATE_FAILED', reason }]);
+  },
+);
 
 it('advises a forced update after a failed rollback, because a revert alone sends nothing', () => {
   expect(problems({ update: attempt('FAILED', now, 'ROLLBACK_FAILED') })).toMatchObject([
