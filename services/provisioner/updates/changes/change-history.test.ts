@@ -1,4 +1,3 @@
-import { randomUUID } from 'node:crypto';
 import { v7 } from 'uuid';
 import { expect, test } from 'vitest';
 import type { NodeRecord } from '../../model/node-record.ts';
@@ -13,8 +12,8 @@ const change = { id: 'c1', phase: 'ENDED', publication: 'NEW', revision, started
 
 function rollout(startedAt: number, identity: string, result: 'FAILED' | 'SUCCEEDED', content = revision) {
   const counts = { FAILED: 0, SUCCEEDED: 0, UNFINISHED: 0, [result]: 1 };
-  const head = { id: randomUUID(), operation: 'UPDATE', state: 'FINISHED', revision: content };
-  const selection = { nodes: 1, next: 1, returned: [] };
+  const head = { id: v7({ msecs: startedAt }), operation: 'UPDATE', state: 'FINISHED', revision: content };
+  const selection = { nodes: 1, next: 1, returned: [], pages: 0, recent: [] };
   return {
     ...head,
     ...selection,
@@ -85,18 +84,33 @@ test('a failure that is reported while its rollout stops still counts when the r
 });
 
 test.each([
-  { reason: 'AGENT_TOO_OLD', condition: 'CURRENT', expected: 'INCOMPLETE' },
-  { reason: 'ABSENT', result: 'UNFINISHED', condition: 'CURRENT', expected: 'INCOMPLETE' },
-  { reason: '', result: 'UNFINISHED', condition: 'CURRENT', expected: 'SUCCEEDED' },
-  { reason: 'TIMEOUT', condition: 'OUTDATED', expected: 'INCOMPLETE' },
-  { reason: 'TIMEOUT', condition: 'CURRENT', expected: 'SUCCEEDED' },
+  ['FAILED', 'AGENT_TOO_OLD'],
+  ['FAILED', 'TIMEOUT'],
+  ['UNFINISHED', 'ABSENT'],
+  ['UNFINISHED', ''],
 ])(
-  'after a success on another node, a change that left a node with $reason is $expected if that node is $condition',
-  async ({ reason, result = 'FAILED', condition, expected }) => {
+  'a change that has left a node %s with the reason "%s" succeeds only with that node',
+  async (result, reason) => {
     const own = { ...failure, results: [{ identity: 'web1', result, reason }] } as Rollout;
-    const node = { identity: 'web1', state: 'CONFIRMED', profile: 'web', assessment: { condition } };
+    expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), own])).toBe('INCOMPLETE');
+    expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), own])).toBe('SUCCEEDED');
+  },
+);
+
+test.each([
+  { reason: '', filesFrom: 3, expected: 'SUCCEEDED' },
+  { reason: 'TIMEOUT', filesFrom: 3, expected: 'SUCCEEDED' },
+  { reason: '', filesFrom: 1, expected: 'INCOMPLETE' },
+  { reason: 'ABSENT', filesFrom: 9, expected: 'INCOMPLETE' },
+])(
+  'a change from 2 that left a node with "$reason" is $expected if its files are from $filesFrom',
+  async ({ reason, filesFrom, expected }) => {
+    const own = {
+      ...failure,
+      results: [{ identity: 'web1', result: 'UNFINISHED' as string, reason }],
+    } as Rollout;
+    const node = { identity: 'web1', installation: { configurationId: v7({ msecs: filesFrom }) } };
     expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), own], [], [node])).toBe(expected);
-    expect(await resultWith([rollout(3, 'web1', 'SUCCEEDED'), own], [], [node])).toBe('SUCCEEDED');
   },
 );
 

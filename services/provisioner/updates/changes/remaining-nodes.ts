@@ -1,62 +1,73 @@
-// Decides whether several rollouts of one revision have together updated every node that they selected.
+// Decides whether several rollouts of one revision have together finished every node that they selected.
+//
+// A node is finished if one of them has updated or skipped it. If a rollout has stopped waiting for a node's update, that
+// node is also finished once it reports files that were sent since the first rollout began.
 
 import { LRUCache } from 'lru-cache';
 import { findCause } from '../../../../shared/model/causes.ts';
-import { stillNeedsUpdate } from '../rollouts/attention.ts';
+import type { NodeRecord } from '../../model/node-record.ts';
 import type { RolloutSite } from '../rollouts/context.ts';
 import { type NodeResult, type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.ts';
 
-/** The selected nodes that no rollout has updated or skipped. */
-interface Remaining {
-  /** True if one of them has certainly not received the content. */
-  readonly hasOutdated: boolean;
-  /** The nodes that may have the content, although no result shows that. */
-  readonly uncertain: readonly string[];
+type Site = Pick<RolloutSite, 'store' | 'records'>;
+
+/** The selected nodes without a result that finishes them. */
+interface Unfinished {
+  readonly count: number;
+  /** Those of them that may have confirmed their update later. */
+  readonly late: readonly string[];
 }
 
 export class RemainingNodes {
-  readonly #site: Pick<RolloutSite, 'store' | 'records'>;
-  /** Caches `#read`, which reads every result of its rollouts, because views ask at every poll. */
-  readonly #cache = new LRUCache<string, Remaining>({ max: 200 });
+  readonly #site: Site;
+  /** Views ask at every poll, and an answer needs every result of its rollouts. */
+  readonly #cache: LRUCache<string, Unfinished, readonly Rollout[]>;
 
-  constructor(site: Pick<RolloutSite, 'store' | 'records'>) {
+  constructor(site: Site) {
     this.#site = site;
+    this.#cache = new LRUCache({
+      max: 200,
+      fetchMethod: (_key, _stale, { context }) => readUnfinished(site, context),
+    });
   }
 
-  /**
-   * @param rollouts of one revision, all of which have ended
-   * @throws the store's error
-   */
+  /** @throws the store's error */
   async existIn(rollouts: readonly Rollout[]): Promise<boolean> {
-    const key = JSON.stringify(rollouts.map(({ id, counts }) => [id, counts]));
-    const { hasOutdated, uncertain } = this.#cache.get(key) ?? (await this.#read(rollouts));
-    this.#cache.set(key, { hasOutdated, uncertain });
-    if (hasOutdated || uncertain.length === 0) return hasOutdated;
-    const startedAt = Math.min(...rollouts.map((rollout) => rollout.startedAt));
-    return (await this.#site.records(uncertain)).some((record) => stillNeedsUpdate(record, startedAt));
-  }
-
-  async #read(rollouts: readonly Rollout[]): Promise<Remaining> {
-    const { store } = this.#site;
-    const selected = new Set<string>();
-    const finished = new Set<string>();
-    const uncertain = new Set<string>();
-    for (const rollout of rollouts) {
-      const untouched = untouchedPositions(rollout, 0, untouchedCount(rollout));
-      for (const identity of await store.identities(rollout.id, untouched)) selected.add(identity);
-      for await (const node of store.latestResults(rollout)) {
-        selected.add(node.identity);
-        if (node.result === 'SUCCEEDED' || node.result === 'SKIPPED') finished.add(node.identity);
-        else if (mayHaveContent(node)) uncertain.add(node.identity);
-      }
-    }
-    const remaining = selected.difference(finished);
-    return { hasOutdated: !remaining.isSubsetOf(uncertain), uncertain: [...uncertain.difference(finished)] };
+    const key = JSON.stringify(rollouts.map(({ id, pages, recent }) => [id, pages, recent.length]));
+    const { count, late } = await this.#cache.forceFetch(key, { context: rollouts });
+    if (late.length < count) return true;
+    const records = late.length === 0 ? [] : await this.#site.records(late);
+    return records.filter((record) => hasFilesSince(record, rollouts)).length < count;
   }
 }
 
-/** A node has no reason if its rollout stopped after the request was sent. */
-function mayHaveContent({ reason }: NodeResult): boolean {
-  const { isOverdue, keepsFiles } = findCause(reason) ?? {};
-  return reason === '' || isOverdue === true || keepsFiles === true;
+async function readUnfinished({ store }: Site, rollouts: readonly Rollout[]): Promise<Unfinished> {
+  const selected = new Set<string>();
+  const finished = new Set<string>();
+  const late = new Set<string>();
+  for (const rollout of rollouts) {
+    const untouched = untouchedPositions(rollout, 0, untouchedCount(rollout));
+    for (const identity of await store.identities(rollout.id, untouched)) selected.add(identity);
+    for await (const node of store.latestResults(rollout)) {
+      selected.add(node.identity);
+      if (isFinished(node)) finished.add(node.identity);
+      else if (isLate(node)) late.add(node.identity);
+    }
+  }
+  return { count: selected.size - finished.size, late: [...late.difference(finished)] };
+}
+
+/** A node that has kept the new files needs no other update. Its finding fails the change for as long as it lasts. */
+function isFinished({ result, reason }: NodeResult): boolean {
+  return result === 'SUCCEEDED' || result === 'SKIPPED' || findCause(reason)?.keepsFiles === true;
+}
+
+/** A result has no reason if its rollout stopped after the request was sent. */
+function isLate({ reason }: NodeResult): boolean {
+  return reason === '' || findCause(reason)?.isOverdue === true;
+}
+
+/** The IDs of runs and of rollouts are both ordered by time. */
+function hasFilesSince({ installation }: NodeRecord, rollouts: readonly Rollout[]): boolean {
+  return rollouts.some(({ id }) => (installation?.configurationId ?? '') > id);
 }

@@ -194,7 +194,7 @@ function sampleOfRemaining(rollout: Rollout): number[] {
 }
 
 /** A node that has been current or provisioned since the rollout's end is outdated only by a later edit. */
-export function stillNeedsUpdate(record: NodeRecord, endedAt: number): boolean {
+function stillNeedsUpdate(record: NodeRecord, endedAt: number): boolean {
   const { state, assessment, confirmed, becameCurrentAt = 0 } = record;
   if (state !== 'CONFIRMED' || assessment?.isFrozen || hasCurrentProfile(record)) return false;
   return Math.max(becameCurrentAt, confirmed?.at ?? 0) <= endedAt;

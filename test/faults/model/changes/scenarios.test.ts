@@ -297,6 +297,30 @@ test('a stopped change succeeds only once later updates have reached every node 
   expect((await listed(scene, id)).result).toBe('SUCCEEDED');
 });
 
+test('a stopped change does not succeed if the update that it left was cancelled, even after a revert', async () => {
+  const scene = await Scene.open({ nodes: ['web1', 'web2'] });
+  let isConfigured = false;
+  scene.simulation.faults.at('web1', 'Configure', 1, {
+    kind: 'DO',
+    when: 'DONE',
+    act: () => {
+      isConfigured = true;
+    },
+  });
+  const id = await apply(scene, { web: 'web 1' }, { batchSize: 1 });
+  await scene.until(() => isConfigured, 'the call of Configure');
+  await scene.admin.stop(scene.ledger.current ?? expect.fail());
+  await scene.simulation.advance(3_000);
+  scene.killDriver(20_000);
+  await scene.simulation.advance(900_000);
+  await apply(scene, {}, only('web2'));
+  await scene.simulation.advance(100_000);
+  expect(configsOf(scene)).toEqual(['web 0', 'web 1']);
+  expect((await listed(scene, id)).result).toBe('INCOMPLETE');
+  await applyAndSettle(scene, { web: 'web 0' });
+  expect((await listed(scene, id)).result).toBe('INCOMPLETE');
+});
+
 test('a repeated ID returns its change, also after a kill and after a later publication', async () => {
   const scene = await Scene.open({ nodes });
   const { simulation, admin, ledger, observer } = scene;
