@@ -110,10 +110,9 @@ export class ManagedNode implements Management {
     return this.#downloader.progress;
   }
 
-  /** Ends a new agent's proving time early if its fallback could not finish the activation. See `guardExit`. */
-  begin(): void {
+  preventUnsafeFallback(): void {
     const { versions } = this.#options;
-    if (versions?.isUnproven && versions.hasOldFallback) versions.markStable();
+    if (versions?.hasOldPackage) versions.markStable();
   }
 
   async prepare(next: ManagedSettings | undefined): Promise<string | undefined> {

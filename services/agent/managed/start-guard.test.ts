@@ -106,25 +106,36 @@ test.each([
   { packaged: '0.6.0', runs: '1.1.0' },
   { packaged: '0.7.0', runs: '0.7.0' },
 ])(
-  'the launcher runs $runs if a new agent above $packaged keeps failing in an activation',
+  'above a package of $packaged, the launcher runs $runs if an activation is followed by failed starts',
   ({ packaged, runs }) => {
     const { system, upgraded } = open(packaged);
     const config = { discovery: [], state_dir: temporaryDirectory() };
     const node = new ManagedNode({ config, versions: upgraded } as unknown as ManagedNodeOptions);
     for (let start = 1; start <= 5; start++) system.countStart();
-    node.begin();
-    for (let start = 1; start <= 10; start++) {
-      system.countStart();
-      guardExit(upgraded, new EventEmitter() as NodeJS.Process);
-    }
+    node.preventUnsafeFallback();
+    // A clean stop clears the count. The later starts end before any of the agent's code runs.
+    upgraded.clearStarts();
+    for (let start = 1; start <= 10; start++) system.countStart();
     expect(versionAt(system.selected)).toBe(runs);
   },
 );
 
-test('a supported agent remains a fallback above a package that is too old', () => {
-  const { switchTo, upgraded } = open('0.6.0');
-  expect(upgraded.hasOldFallback).toBe(true);
-  expect(new Versions(switchTo('1.2.0')).hasOldFallback).toBe(false);
+test('the next upgrade above a package that is too old can fall back in its first minute', () => {
+  const { pollAt, switchTo, system } = open('0.6.0');
+  pollAt(1, {});
+  switchTo('1.2.0');
+  pollAt(2, {});
+  for (let start = 1; start <= 6; start++) system.countStart();
+  expect(versionAt(system.selected)).toBe('1.1.0');
+});
+
+test('a proven version can fall back again once the package is supported', () => {
+  const { pollAt, system } = open('0.6.0');
+  pollAt(1, {});
+  install(system.system, '1.0.0');
+  pollAt(2, {});
+  for (let start = 1; start <= 6; start++) system.countStart();
+  expect(versionAt(system.selected)).toBe('1.0.0');
 });
 
 test('neither restarts nor abandons an unproven version that refuses a copied disk', () => {

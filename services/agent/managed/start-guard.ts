@@ -60,8 +60,6 @@ export function guardStart(
  * is never upgraded, so a proven version clears the count, and restores it only if it crashes by itself. A kill, a power
  * cut, invalid settings and a failed system call are faults of the machine, which the previous version would have too.
  *
- * A proven version never falls back to an agent that is too old, because that agent would not finish this one's hooks.
- *
  * @returns the function to call with the error if the machine prevents the start, as with a busy port
  */
 export function guardExit(versions: Versions, process: NodeJS.Process): (error?: unknown) => void {
@@ -79,8 +77,7 @@ export function guardExit(versions: Versions, process: NodeJS.Process): (error?:
     if (code === 2 && versions.isUnproven) process.exitCode = 1;
     const hasCrashed = !orderlyExitCodes.includes(code) && !hasLocalFault;
     const isEarly = process.uptime() * 1_000 < provingMs;
-    const counts = clearedStarts > 0 && hasCrashed && isEarly;
-    if (counts && !versions.hasOldFallback) versions.restoreStarts(clearedStarts);
+    if (clearedStarts > 0 && hasCrashed && isEarly) versions.restoreStarts(clearedStarts);
   });
   return (error) => {
     hasLocalFault = true;

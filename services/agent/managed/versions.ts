@@ -5,7 +5,8 @@
 //   current         a link to the prefix that runs, unless the system package has the same or a later version
 //   previous        the link that `current` replaced
 //   next            a link to a prefix that has passed its trial, until the activation ends
-//   starts          one byte for each start of `current` that may have failed, since it was last stable (see start-guard.ts)
+//   starts          one byte for each start of `current` that may have failed, since it was last stable (see start-guard.ts),
+//                   or a link to /dev/null while no fallback is allowed
 //   unproven        exists from a switch until `current` is stable for the first time
 //   abandoned       the version that kept crashing, until its replacement has reported that
 //
@@ -20,6 +21,7 @@ import {
   rmSync,
   symlinkSync,
 } from 'node:fs';
+import { devNull } from 'node:os';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { ignoreErrors } from '../../../shared/errors.ts';
@@ -105,7 +107,7 @@ export class Versions {
   commit(): boolean {
     if (!existsSync(this.#path('next'))) return false;
     this.#setLink('previous', this.selected);
-    this.clearStarts();
+    rmSync(this.#path('starts'), { force: true });
     replaceFileSync(this.#path('unproven'), '');
     renameSync(this.#path('next'), this.link);
     syncDirectory(this.directory);
@@ -136,10 +138,9 @@ export class Versions {
     return this.isUpgraded && existsSync(this.#path('unproven'));
   }
 
-  /** True if a fallback would run an agent that the services refuse. */
-  get hasOldFallback(): boolean {
-    const candidates = [this.#path('previous'), this.system].flatMap((prefix) => versionAt(prefix) ?? []);
-    return candidates.every(isOldRelease);
+  /** True if the system package has an agent that the services refuse. */
+  get hasOldPackage(): boolean {
+    return isOldRelease(versionAt(this.system) ?? '');
   }
 
   /** The starts that the launcher has counted. */
@@ -154,14 +155,25 @@ export class Versions {
 
   /** Does not throw, because the agent may lack write access to the directory. */
   clearStarts(): void {
-    ignoreErrors(() => rmSync(this.#path('starts'), { force: true }));
+    if (this.starts > 0) ignoreErrors(() => rmSync(this.#path('starts')));
   }
 
-  /** Records that this version is stable. Does not throw. */
+  /**
+   * Records that this version is stable. Does not throw.
+   *
+   * Above a package that is too old, this also stops the launcher's count until the next switch. A fallback could end at the
+   * package's agent, which cannot finish the hooks that this one has begun.
+   */
   markStable(): void {
-    // The previous version is still running for a moment after a switch.
-    if (this.running === this.selected) ignoreErrors(() => rmSync(this.#path('unproven'), { force: true }));
     this.clearStarts();
+    // The previous version is still running for a moment after a switch.
+    if (this.running !== this.selected) return;
+    ignoreErrors(() => {
+      rmSync(this.#path('unproven'), { force: true });
+      if (!this.hasOldPackage) return rmSync(this.#path('starts'), { force: true });
+      symlinkSync(devNull, this.#path('starts'));
+      syncDirectory(this.directory);
+    });
   }
 
   /** Returns the abandoned version once, if the launcher has gone back to this one, and deletes its files. */

@@ -143,7 +143,7 @@ export class Activation {
     const { runId } = configuration;
     const update = 'kind' in configuration ? configuration : undefined;
     const kind = update?.kind;
-    management?.begin();
+    management?.preventUnsafeFallback();
     this.#journal = {
       ...this.#journal,
       run_kind: kind,

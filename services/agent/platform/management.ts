@@ -10,12 +10,12 @@ import {
 import { parseConfig } from '../../../shared/config/config-file.ts';
 import { type Directories, resolvableDirectories } from './write-policy.ts';
 
-/** The steps that a managed node adds to an activation. A renewal has only `begin`. Each result is a description of the failure, or undefined. */
+/** The steps that a managed node adds to an activation. A renewal has only the first. Each result is a description of the failure, or undefined. */
 export interface Management {
   /** Undefined if the agent cannot replace itself. */
   readonly architecture: Architecture | undefined;
-  /** Runs first. Does not throw. */
-  begin(): void;
+  /** Ensures that no agent that is too old can take the activation over. Does not throw. */
+  preventUnsafeFallback(): void;
   /** Runs before any file changes. Tries the release that the settings name, after downloading it if necessary. */
   prepare(next: ManagedSettings | undefined): Promise<string | undefined>;
   /** Runs after the hooks. Checks that the node reaches its site at the addresses that the settings name. */

@@ -29,7 +29,7 @@ class Machine extends LinuxAgentHarness {
         commit: pass,
         driftedPaths: () => [],
         takeFallback: () => undefined,
-        begin: () => {},
+        preventUnsafeFallback: () => {},
       },
       probe: async () => {
         this.probes++;

@@ -53,7 +53,7 @@ export class ModelMachine extends LinuxAgentHarness {
         ...{ architecture: undefined, prepare: pass, verify: pass, commit: pass },
         driftedPaths: () => [],
         takeFallback: () => undefined,
-        begin: () => {},
+        preventUnsafeFallback: () => {},
       },
       probe: async () => (this.isBlocked || this.#isSiteDown ? 'no route' : undefined),
       isShuttingDown: async () => false,
