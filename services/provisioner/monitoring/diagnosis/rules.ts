@@ -154,15 +154,6 @@ const table = {
     blocksUpdates: true,
     detect: assessment.secretMissing,
   },
-  AGENT_TOO_OLD: {
-    severity: 'WARNING',
-    health: 'FAILING',
-    title: 'with an agent that is too old',
-    meaning:
-      "An enrolled node's agent is [too old](releases.md#oldest-supported-versions) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
-    advice: [causes.AGENT_TOO_OLD.remedy, updates.retry],
-    detect: assessment.agentTooOld,
-  },
   UPDATE_BLOCKED: {
     severity: 'WARNING',
     health: 'FAILING',
@@ -194,6 +185,15 @@ const table = {
       "A managed node's new agent kept crashing, so the previous one runs again. Nothing retries the upgrade. Ends when the node has another configuration or agent",
     advice: [causes.AGENT_FELL_BACK.remedy, updates.retry],
     detect: updates.agentFellBack,
+  },
+  AGENT_TOO_OLD: {
+    severity: 'WARNING',
+    health: 'FAILING',
+    title: 'with an agent that is too old',
+    meaning:
+      "An enrolled node's agent is [too old](releases.md#oldest-supported-versions) for any configuration but its own upgrade. Ends when the node checks in with a later agent",
+    advice: [causes.AGENT_TOO_OLD.remedy, updates.retry],
+    detect: assessment.agentTooOld,
   },
   RENEWAL_FAILED: {
     severity: 'WARNING',
