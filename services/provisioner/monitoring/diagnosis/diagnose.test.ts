@@ -127,7 +127,10 @@ it.each(['ACTIVATION_FAILED', 'ROLLBACK_FAILED'])(
     const first = nodeRecord('n1', { update, earlierFailure: attempt('FAILED', hours(-5), reason) });
     const earlierFailure = lastFailedUpdate(first);
     expect(earlierFailure?.reason).toBe(reason);
-    expect(problems({ update, earlierFailure })).toMatchObject([{ code: 'UPDATE_FAILED', reason }]);
+    const missedUpdate = { rollout: runIdAt(hours(-3)), at: hours(-3), force: false };
+    expect(problems({ update, earlierFailure, missedUpdate })).toMatchObject([
+      { code: 'UPDATE_FAILED', reason },
+    ]);
   },
 );
 

@@ -140,7 +140,7 @@ export function updateMissed(subject: Subject): Detected {
 export function isStillMissed(record: NodeRecord, { rollout, at, force }: MissedUpdate): boolean {
   const { update, confirmed } = record;
   const runs = [lastDeliveredRun(record), lastFailedUpdate(record)?.runId];
-  if (update?.state === 'UNCHANGED') runs.push(update.runId);
+  if (update?.state === 'UNCHANGED' || update?.reason === 'AGENT_TOO_OLD') runs.push(update.runId);
   // The IDs of runs and rollouts sort by time.
   const hasLaterResult = runs.some((runId) => runId !== undefined && runId > rollout);
   return !hasLaterResult && (confirmed?.at ?? 0) <= at && needsUpdate(record, force, at);

@@ -109,7 +109,7 @@ test.each([
       ...failure,
       results: [{ identity: 'web1', result: 'UNFINISHED' as string, reason }],
     } as Rollout;
-    const node = { identity: 'web1', installation: { configurationId: v7({ msecs: filesFrom }) } };
+    const node = { identity: 'web1', revision, installation: { configurationId: v7({ msecs: filesFrom }) } };
     expect(await resultWith([rollout(3, 'db1', 'SUCCEEDED'), own], [], [node])).toBe(expected);
   },
 );

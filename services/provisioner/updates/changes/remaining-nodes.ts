@@ -1,10 +1,11 @@
 // Decides whether several rollouts of one revision have together finished every node that they selected.
 //
-// A node is finished if one of them has updated or skipped it. If a rollout has stopped waiting for a node's update, that
-// node is also finished once it reports files that were sent since the first rollout began.
+// A node is finished if one of them has skipped it or given it the files. If a rollout has stopped waiting for a node's
+// update, that node is also finished while its record shows that it has received the revision since.
 
 import { LRUCache } from 'lru-cache';
 import { findCause } from '../../../../shared/model/causes.ts';
+import { withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 import type { RolloutSite } from '../rollouts/context.ts';
 import { type NodeResult, type Rollout, untouchedCount, untouchedPositions } from '../rollouts/rollout.ts';
@@ -37,7 +38,8 @@ export class RemainingNodes {
     const { count, late } = await this.#cache.forceFetch(key, { context: rollouts });
     if (late.length < count) return true;
     const records = late.length === 0 ? [] : await this.#site.records(late);
-    return records.filter((record) => hasFilesSince(record, rollouts)).length < count;
+    const confirmed = records.filter((record) => rollouts.some((each) => hasReceived(record, each)));
+    return confirmed.length < count;
   }
 }
 
@@ -67,7 +69,14 @@ function isLate({ reason }: NodeResult): boolean {
   return reason === '' || findCause(reason)?.isOverdue === true;
 }
 
-/** The IDs of runs and of rollouts are both ordered by time. */
-function hasFilesSince({ installation }: NodeRecord, rollouts: readonly Rollout[]): boolean {
-  return rollouts.some(({ id }) => (installation?.configurationId ?? '') > id);
+function hasReceived(
+  { installation, revision = '', previousRevision = '' }: NodeRecord,
+  rollout: Rollout,
+): boolean {
+  // The IDs of runs and rollouts sort by time.
+  const hasLaterFiles = (installation?.configurationId ?? '') > rollout.id;
+  return (
+    hasLaterFiles &&
+    [revision, previousRevision].map(withoutSecrets).includes(withoutSecrets(rollout.revision))
+  );
 }

@@ -293,7 +293,7 @@ test('a stopped change succeeds only once later updates have reached every node 
   expect((await listed(scene, id)).result).toBe('INCOMPLETE');
   await applyAndSettle(scene, {}, only('web3'));
   expect((await listed(scene, id)).result).toBe('SUCCEEDED');
-  await applyAndSettle(scene, { web: 'web 2' }, only('web2'));
+  await applyAndSettle(scene, { web: 'web 2' });
   expect((await listed(scene, id)).result).toBe('SUCCEEDED');
 });
 
@@ -318,6 +318,8 @@ test('a stopped change does not succeed if the update that it left was cancelled
   expect(configsOf(scene)).toEqual(['web 0', 'web 1']);
   expect((await listed(scene, id)).result).toBe('INCOMPLETE');
   await applyAndSettle(scene, { web: 'web 0' });
+  expect((await listed(scene, id)).result).toBe('INCOMPLETE');
+  await applyAndSettle(scene, { web: 'web 2' });
   expect((await listed(scene, id)).result).toBe('INCOMPLETE');
 });
 
