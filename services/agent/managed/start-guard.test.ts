@@ -106,7 +106,7 @@ test.each([
   { packaged: '0.6.0', runs: '1.1.0' },
   { packaged: '0.7.0', runs: '0.7.0' },
 ])(
-  'above a package of $packaged, the launcher runs $runs if an activation is followed by failed starts',
+  'with a package of $packaged, the launcher runs $runs if an activation is followed by failed starts',
   ({ packaged, runs }) => {
     const { system, upgraded } = open(packaged);
     const config = { discovery: [], state_dir: temporaryDirectory() };
@@ -120,11 +120,22 @@ test.each([
   },
 );
 
-test('the next upgrade above a package that is too old can fall back in its first minute', () => {
-  const { pollAt, switchTo, system } = open('0.6.0');
+test('with a package that is too old, the next upgrade can fall back, but only once', () => {
+  const { pollAt, switchTo, system, upgraded } = open('0.6.0');
   pollAt(1, {});
   switchTo('1.2.0');
   pollAt(2, {});
+  for (let start = 1; start <= 6; start++) system.countStart();
+  expect(versionAt(system.selected)).toBe('1.1.0');
+  guardExit(upgraded, new EventEmitter() as NodeJS.Process);
+  for (let start = 1; start <= 6; start++) system.countStart();
+  expect(versionAt(system.selected)).toBe('1.1.0');
+});
+
+test('stops the count although a full disk has left its file empty', () => {
+  const { system, upgraded } = open('0.6.0');
+  writeFileSync(join(system.directory, 'starts'), '');
+  upgraded.markStable();
   for (let start = 1; start <= 6; start++) system.countStart();
   expect(versionAt(system.selected)).toBe('1.1.0');
 });

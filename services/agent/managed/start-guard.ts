@@ -63,8 +63,9 @@ export function guardStart(
  * @returns the function to call with the error if the machine prevents the start, as with a busy port
  */
 export function guardExit(versions: Versions, process: NodeJS.Process): (error?: unknown) => void {
-  const clearedStarts = versions.isUpgraded && !versions.isUnproven ? versions.starts : 0;
-  if (clearedStarts > 0) versions.clearStarts();
+  const isProven = versions.isUpgraded && !versions.isUnproven;
+  const clearedStarts = isProven ? versions.starts : 0;
+  if (isProven) versions.markStable();
   let hasLocalFault = false;
   let isCopiedDisk = false;
   process.on('uncaughtExceptionMonitor', (error) => {

@@ -15,6 +15,7 @@
 import {
   appendFileSync,
   existsSync,
+  lstatSync,
   readdirSync,
   realpathSync,
   renameSync,
@@ -153,16 +154,18 @@ export class Versions {
     ignoreErrors(() => appendFileSync(this.#path('starts'), '.'.repeat(count)));
   }
 
-  /** Does not throw, because the agent may lack write access to the directory. */
+  /** Leaves a stopped count stopped. Does not throw, because the agent may lack write access to the directory. */
   clearStarts(): void {
-    if (this.starts > 0) ignoreErrors(() => rmSync(this.#path('starts')));
+    ignoreErrors(() => {
+      if (!this.#isCountStopped) rmSync(this.#path('starts'), { force: true });
+    });
   }
 
   /**
    * Records that this version is stable. Does not throw.
    *
-   * Above a package that is too old, this also stops the launcher's count until the next switch. A fallback could end at the
-   * package's agent, which cannot finish the hooks that this one has begun.
+   * If the system package is too old, this also stops the launcher's count until the next switch. A fallback could end at
+   * the package's agent, which cannot finish the hooks that this one has begun.
    */
   markStable(): void {
     this.clearStarts();
@@ -170,9 +173,12 @@ export class Versions {
     if (this.running !== this.selected) return;
     ignoreErrors(() => {
       rmSync(this.#path('unproven'), { force: true });
-      if (!this.hasOldPackage) return rmSync(this.#path('starts'), { force: true });
-      symlinkSync(devNull, this.#path('starts'));
-      syncDirectory(this.directory);
+      if (!this.hasOldPackage) {
+        rmSync(this.#path('starts'), { force: true });
+      } else if (!this.#isCountStopped) {
+        symlinkSync(devNull, this.#path('starts'));
+        syncDirectory(this.directory);
+      }
     });
   }
 
@@ -183,6 +189,10 @@ export class Versions {
     rmSync(this.#path('abandoned'));
     this.prune();
     return version;
+  }
+
+  get #isCountStopped(): boolean {
+    return lstatSync(this.#path('starts'), { throwIfNoEntry: false })?.isSymbolicLink() === true;
   }
 
   #outranksSystem(version: string): boolean {

@@ -10,7 +10,7 @@ import {
 import { parseConfig } from '../../../shared/config/config-file.ts';
 import { type Directories, resolvableDirectories } from './write-policy.ts';
 
-/** The steps that a managed node adds to an activation. A renewal has only the first. Each result is a description of the failure, or undefined. */
+/** The steps that a managed node adds to an activation. A renewal has only `preventUnsafeFallback`. Each result is a description of the failure, or undefined. */
 export interface Management {
   /** Undefined if the agent cannot replace itself. */
   readonly architecture: Architecture | undefined;
