@@ -11,10 +11,11 @@ import { productVersion } from '../shared/telemetry/version.ts';
 import { TrustError } from '../shared/trust/trust-error.ts';
 import { CommandError, exitCodes, SilentExitError } from './command-error.ts';
 import { commandNames, commandTable } from './command-table.ts';
+import { withConsent } from './confirm.ts';
 import { contextReminder } from './context-reminder.ts';
 import { formatFullHelp, formatShortHelp } from './help/format.ts';
 import { isHelpFlag, parseHelpRequest } from './help/request.ts';
-import type { Terminal } from './terminal.ts';
+import type { ProcessTerminal, Terminal } from './terminal.ts';
 import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmounted-paths.ts';
 
 /**
@@ -22,14 +23,14 @@ import { explainUnmounted, pathArguments, refuseTemporaryPaths } from './unmount
  *
  * @param args the arguments after the program name
  */
-export async function runSlipway(args: readonly string[], terminal: Terminal): Promise<number> {
+export async function runSlipway(args: readonly string[], terminal: ProcessTerminal): Promise<number> {
   const reminder = contextReminder(args, terminal.env);
   const exitCode = await runCommand(args, terminal);
   if (reminder !== undefined) terminal.err(`${reminder}\n`);
   return exitCode;
 }
 
-async function runCommand(args: readonly string[], terminal: Terminal): Promise<number> {
+async function runCommand(args: readonly string[], terminal: ProcessTerminal): Promise<number> {
   const paths: string[] = [];
   try {
     if (args[0] === '__complete') await complete(args.slice(1), terminal);
@@ -58,7 +59,11 @@ function reportError(error: unknown, terminal: Terminal): number {
 }
 
 /** @param paths receives the paths on the command line, before the command runs */
-async function parseAndRun(typed: readonly string[], terminal: Terminal, paths: string[]): Promise<void> {
+async function parseAndRun(
+  typed: readonly string[],
+  terminal: ProcessTerminal,
+  paths: string[],
+): Promise<void> {
   const { args, showsAll } = parseHelpRequest(typed, commandNames);
   const slipway = await slipwayCommand(args, terminal, showsAll ? formatFullHelp : formatShortHelp);
   if (args.some(isHelpFlag)) (await import('./help/examples.ts')).addExamples(slipway);
@@ -97,7 +102,7 @@ async function complete(typed: readonly string[], terminal: Terminal): Promise<v
 /** Builds the program. All commands are listed, but only the invoked one gets its options and action. */
 export async function slipwayCommand(
   args: readonly string[],
-  terminal: Terminal,
+  terminal: ProcessTerminal,
   formatHelp: Help['formatHelp'] = formatShortHelp,
 ): Promise<Command> {
   const slipway = new Command('slipway')
@@ -110,12 +115,13 @@ export async function slipwayCommand(
     .configureHelp({ formatHelp })
     .exitOverride()
     .configureOutput({ writeOut: terminal.out, writeErr: terminal.err });
+  const commandTerminal = withConsent(slipway, terminal);
   const invoked = args.find((arg) => !arg.startsWith('-'));
   for (const { heading, commands } of commandTable) {
     slipway.commandsGroup(heading);
     for (const { signature, summary, load } of commands) {
       const command = slipway.command(signature).description(summary).helpCommand(false);
-      if (command.name() === invoked) (await load())(command, terminal, args);
+      if (command.name() === invoked) (await load())(command, commandTerminal, args);
       command.hook('preSubcommand', rejectUnknownSubcommand);
     }
   }

@@ -18,9 +18,7 @@ export interface Terminal {
   readInput(maxBytes: number, options: TextOptions): Promise<string>;
   /** Returns standard input as a stream, for input that need not fit in memory. */
   openInput(): AsyncIterable<Buffer>;
-  /** Asks a question on standard error and returns the answer. Undefined if standard input is not a terminal. */
-  readonly ask?: ((question: string) => Promise<string>) | undefined;
-  /** Like `ask`, for a secret that may have several lines. */
+  /** Prompts for a secret that may have several lines. Undefined if standard input is not a terminal. */
   readonly askHidden?: ((question: string) => Promise<string>) | undefined;
   now(): Date;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -36,6 +34,12 @@ export interface Terminal {
   readonly deferStop?: () => AbortSignal | undefined;
   /** Runs a service, which exits the process when it stops. */
   runService(name: ServiceName, flags: readonly string[]): Promise<void>;
+}
+
+/** The terminal as the process provides it. Commands ask through confirm.ts instead. */
+export interface ProcessTerminal extends Terminal {
+  /** Asks a question on standard error and returns the answer. Undefined if standard input is not a terminal. */
+  readonly ask?: ((question: string) => Promise<string>) | undefined;
 }
 
 /** Prints a warning, unless it is among the terminal's `shownWarnings`. */

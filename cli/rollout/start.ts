@@ -14,7 +14,7 @@ import { type BatchSize, maxBatchSize, nodesAtOnce } from '../../shared/model/ro
 import { printable } from '../../shared/telemetry/printable.ts';
 import { count } from '../../shared/text.ts';
 import { CommandError, exitCodes, UsageError } from '../command-error.ts';
-import { confirm, describeQuestion } from '../confirm.ts';
+import { confirm, consentSource, describeQuestion, yesOption } from '../confirm.ts';
 import type { Call } from '../connection/call.ts';
 import { type Connection, withProvisioner } from '../connection/connect.ts';
 import { checkFilter, suggestName } from '../connection/names.ts';
@@ -64,7 +64,6 @@ export interface RolloutFlags extends ConnectionOptions, FilterOptions, EndFlags
   readonly maxFailures?: number;
   /** Milliseconds. */
   readonly wait?: number;
-  readonly yes?: true;
   readonly dryRun?: true;
   readonly detach?: true;
   readonly json?: true;
@@ -120,7 +119,7 @@ export function addRolloutOptions(command: Command): Command {
       parseTimeout,
     )
     .option('--allow-absent', allowAbsentHelp)
-    .option('-y, --yes', 'do not ask for confirmation; required without a terminal')
+    .addOption(yesOption())
     .option('--dry-run', 'show what would happen, and change nothing')
     .option('--detach', "print the rollout's ID and return at once")
     .optionsGroup('Options:');
@@ -276,13 +275,13 @@ async function roll(
   const pace = paceOf(flags, selected.length);
   const plan = `${name === 'shutdown' ? 'shut down' : name} ${count(selected.length, 'node')}`;
   const question = async () => ({ action: plan, site: await fetchSiteLabel(provisioner), details: pace });
-  if (name === 'reprovision' && flags.yes === undefined) terminal.err(reprovisionNote);
+  if (name === 'reprovision' && consentSource(terminal) !== 'FLAG') terminal.err(reprovisionNote);
   if (flags.dryRun) {
     write(`Dry run: the command would ${describeQuestion(await question())}.\n`);
     if (operations[name].needsRuns) await warnAboutObstacle(provisioner, terminal, name === 'update');
     return printUnstarted();
   }
-  if (flags.yes === undefined && !isOneUpdate) await confirm(await question(), terminal);
+  if (!isOneUpdate) await confirm(question, terminal);
 
   const interrupt = interruptOf(terminal);
   const rollout = await startSelected(invocation, selection, call, interrupt);

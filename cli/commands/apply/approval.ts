@@ -3,7 +3,7 @@
 import { shortChange } from '../../../shared/model/change-id.ts';
 import { count } from '../../../shared/text.ts';
 import { CommandError } from '../../command-error.ts';
-import { confirm, describeQuestion, type Question } from '../../confirm.ts';
+import { confirm, consentSource, describeQuestion, type Question } from '../../confirm.ts';
 import { listChanges } from '../../connection/changes.ts';
 import { labelSite } from '../../connection/site-label.ts';
 import { examples, failedChangeAdvice } from '../../presentation/describe/attention.ts';
@@ -34,12 +34,12 @@ export async function askAndApply(
   write(reviewText(review, flags, view));
   await warnAboutReview(review, context);
   const document = { ...unstartedDocument('update', flags, selected), leftOut, published: false };
-  const refusal = commitRefusal(proposal, commits, flags) ?? breakageRefusal(review, flags);
+  const refusal = commitRefusal(proposal, commits, context) ?? breakageRefusal(review, flags);
   if (refusal !== undefined) return { document, error: refusal };
-  // Without a terminal, the command changes nothing unless a flag allows that.
-  const mayRecord = flags.yes ?? flags.allowOlder ?? terminal.ask !== undefined;
-  if (mayRecord && !flags.dryRun) await recordCommit(proposal, commits, context);
   if (!proposal.publishes && selected.length + booting.length === 0) {
+    // Without a terminal, the command changes nothing unless a flag allows that.
+    const mayRecord = flags.allowOlder ?? consentSource(terminal) !== undefined;
+    if (mayRecord && !flags.dryRun) await recordCommit(proposal, commits, context);
     terminal.err(leftOutText(leftOut));
     write(noUpdateText(leftOut));
     return { document };
@@ -50,8 +50,9 @@ export async function askAndApply(
     write(`${wrap(text, view.columns).join('\n')}\n`);
     return { document };
   }
-  if (flags.yes) return await followChange(review, options, context);
-  await confirm(question, terminal, outcomeIfDeclined);
+  const source = await confirm(question, terminal, outcomeIfDeclined);
+  await recordCommit(proposal, commits, context);
+  if (source === 'FLAG') return await followChange(review, options, context);
   // If a secret appears after the review, the plans of its nodes still need approval.
   const skipped = review.withoutSecret;
   const outcome = await followChange(

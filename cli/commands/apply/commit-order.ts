@@ -7,6 +7,7 @@
 import { RevisionServiceService as revisions } from '../../../shared/gen/slipway/provisioner/v1/revisions.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { CommandError } from '../../command-error.ts';
+import { consentSource } from '../../confirm.ts';
 import { shortCommit } from '../../presentation/describe/revisions.ts';
 import { type Ancestry, ancestryOf } from '../../site/git/ancestry.ts';
 import { Git, GitError } from '../../site/git/run.ts';
@@ -110,9 +111,9 @@ export function commitWarning(
 export function commitRefusal(
   proposal: Proposal,
   commits: CommitOrder | undefined,
-  flags: Flags,
+  { flags, terminal }: Context,
 ): CommandError | undefined {
-  const isGuarded = proposal.response.requireNewerCommit === true && flags.yes === true;
+  const isGuarded = proposal.response.requireNewerCommit === true && consentSource(terminal) === 'FLAG';
   if (!isGuarded || !proposal.replaces || isAccepted(proposal, commits, flags)) return undefined;
   return new CommandError(
     "nothing was published, because the checkout may be older than the site's revision, and the site has require_newer_commit; follow the warning above, or pass --allow-older to replace that revision on purpose",

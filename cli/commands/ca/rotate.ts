@@ -44,7 +44,6 @@ import { approvalsToCopy, checklist, discoveryWarnings, filesToCopy, nodeTable }
 interface Options extends ConnectionOptions, SiteChoice, AssumeOption {
   readonly skip?: string[];
   readonly skipUnreachable?: true;
-  readonly yes?: true;
   readonly again?: true;
 }
 
@@ -226,12 +225,14 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   let revocations = lookUp();
   const revoked = cas.includes('site') && step !== 'finish' ? await revocations.read() : undefined;
   const conditions = before.written ? checklist(site, before, step, revoked) : [];
-  if (!options.yes) print(call, conditions);
-  if (conditions.length > 0 && !options.yes) {
-    const action = `${steps[step].plan} ${nameCas(cas)}`;
-    await confirm({ action, site: await withProvisioner(options, terminal, fetchSiteLabel) }, terminal);
+  if (conditions.length > 0) {
+    const source = await confirm(async () => {
+      print(call, conditions);
+      const action = `${steps[step].plan} ${nameCas(cas)}`;
+      return { action, site: await withProvisioner(options, terminal, fetchSiteLabel) };
+    }, terminal);
     // The question may have been open for a long time.
-    revocations = lookUp();
+    if (source === 'TERMINAL') revocations = lookUp();
   }
   const reissues = step === 'switch' && cas.includes('site');
   if (reissues) await assertReissuable(site, revocations);

@@ -14,7 +14,7 @@ import {
 } from '../../../shared/gen/slipway/provisioner/v1/provisioner.ts';
 import { defaultPorts, tryNormaliseAddress } from '../../../shared/net/typed-address.ts';
 import { UsageError } from '../../command-error.ts';
-import { confirm } from '../../confirm.ts';
+import { confirm, consentSource } from '../../confirm.ts';
 import { type Connection, withFleet, withProvisioner } from '../../connection/connect.ts';
 import { extraTimeoutMs } from '../../connection/extra.ts';
 import { isFrozen } from '../../connection/names.ts';
@@ -82,7 +82,7 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
   });
   defineOperation('reprovision', command, terminal, args, async (identity, options) => {
     const response = await withProvisioner(options, terminal, async (connection) => {
-      await askIfFrozen(connection, identity, options, terminal);
+      await askIfFrozen(connection, identity, terminal);
       const accepted = await connection.call(connection.client.reprovisionHost, {
         identity,
         address: options.address ?? '',
@@ -92,7 +92,7 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
       return accepted;
     });
     // A script has already chosen its command, so the note would only fill its log.
-    if (terminal.ask !== undefined && options.yes === undefined) terminal.err(reprovisionNote);
+    if (consentSource(terminal) === 'TERMINAL') terminal.err(reprovisionNote);
     if (options.json === undefined) return terminal.out(`${reprovisionLine(identity, response)}\n`);
     await printJson(
       'slipway.provisioner.v1.ReprovisionHostResponse',
@@ -103,11 +103,9 @@ export function defineReprovision(command: Command, terminal: Terminal, args: re
   });
 }
 
-/** With --yes or without a terminal it only warns, so that scripts keep working. */
 async function askIfFrozen(
   connection: Connection<unknown>,
   identity: string,
-  { yes }: RolloutFlags,
   terminal: Terminal,
 ): Promise<void> {
   const listNodeRecords = (request: ListNodeRecordsRequest) =>
@@ -116,8 +114,8 @@ async function askIfFrozen(
   terminal.err(
     `warning: ${identity} is frozen. It will stay in provisioning mode,\nwithout renewals, until the freeze ends.\n`,
   );
-  if (terminal.ask === undefined || yes) return;
-  await confirm({ action: `reprovision ${identity}`, site: await fetchSiteLabel(connection) }, terminal);
+  const action = `reprovision ${identity}`;
+  await confirm(async () => ({ action, site: await fetchSiteLabel(connection) }), terminal);
 }
 
 export function defineRestart(command: Command, terminal: Terminal, args: readonly string[]): void {

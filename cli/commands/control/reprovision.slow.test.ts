@@ -10,7 +10,7 @@ import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
 test.each([
   { finding: 'FROZEN', answer: 'n', code: 1, isSent: false, isWarned: true },
   { finding: 'FROZEN', answer: 'y', code: 0, isSent: true, isWarned: true },
-  { finding: 'FROZEN', answer: undefined, code: 0, isSent: true, isWarned: true },
+  { finding: 'FROZEN', answer: undefined, code: 2, isSent: false, isWarned: true },
   { finding: 'FROZEN', answer: 'n', flags: ['--yes'], code: 0, isSent: true, isWarned: true },
   { finding: 'OUTDATED', answer: 'n', code: 0, isSent: true, isWarned: false },
 ])(

@@ -79,11 +79,11 @@ async function selectPending(
     throw new CommandError('no pending machine can be approved by its name alone', {
       exitCode: exitCodes.notFound,
     });
-  if (!options.yes) {
+  await confirm(async () => {
     terminal.err(`${pendingLines(selected, viewOf(terminal)).join('\n')}\n`);
     const action = `approve ${count(selected.length, 'machine')} without comparing fingerprints`;
-    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
-  }
+    return { action, site: await fetchSiteLabel(connection) };
+  }, terminal);
   return selected.map(({ refusal }) => ({
     identity: refusal?.identity ?? '',
     nodeKey: refusal?.nodeKey ?? '',

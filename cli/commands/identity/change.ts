@@ -59,11 +59,11 @@ async function enrolledBy(
   );
   if (bindings.length === 0)
     throw new CommandError('no bound name was enrolled by that token', { exitCode: exitCodes.notFound });
-  if (!options.yes) {
+  await confirm(async () => {
     terminal.err(`${bindingLines(bindings, viewOf(terminal)).join('\n')}\n`);
     const action = `retire ${count(bindings.length, 'node')}`;
-    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
-  }
+    return { action, site: await fetchSiteLabel(connection) };
+  }, terminal);
   return bindings.map(({ identity }) => identity);
 }
 

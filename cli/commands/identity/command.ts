@@ -1,6 +1,7 @@
 // Defines the `slipway identity` commands.
 
 import { type Command, Option } from 'commander';
+import { yesOption } from '../../confirm.ts';
 import { addConnectionOptions } from '../../connection/options.ts';
 import { validateGlob } from '../../options/node-filter.ts';
 import { parseTimeout } from '../../options/parsers.ts';
@@ -38,7 +39,6 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
     );
   const token = () =>
     new Option('--token <TOKEN>', 'select the nodes that a token enrolled: its file or its fingerprint');
-  const yes = () => new Option('-y, --yes', 'do not ask for confirmation');
 
   define('list', 'List the bound and the retired names (the default)')
     .addOption(match())
@@ -60,7 +60,7 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
       new Option('--all', 'select every pending machine that needs no fingerprint').conflicts('match'),
     )
     .addOption(match())
-    .addOption(yes())
+    .addOption(yesOption())
     .addHelpText('after', approveHelp)
     .action((words: string[], options) => approve(words, options, terminal));
   define(
@@ -69,7 +69,7 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
     changeTimeout,
   )
     .addOption(token())
-    .addOption(yes())
+    .addOption(yesOption())
     .action((names: string[], options) => retire(names, options, terminal));
   define(
     'forget <NAME...>',

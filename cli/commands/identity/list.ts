@@ -30,7 +30,6 @@ export interface IdentityOptions extends ConnectionOptions {
   readonly json?: true;
   readonly match?: string;
   readonly token?: string;
-  readonly yes?: true;
 }
 
 export async function list(

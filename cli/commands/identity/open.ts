@@ -35,7 +35,7 @@ export async function open(options: OpenOptions, terminal: Terminal): Promise<vo
     const needsDecision = status.nodeKeys?.storeIsNew
       ? await warnIfStoreIsLost(connection, status, terminal)
       : await reportRestore(connection, status, options, terminal);
-    if (needsDecision && terminal.ask !== undefined && !options.yes)
+    if (needsDecision)
       await confirm({ action: 'open enrolment', site: labelSite(status.site, connection) }, terminal);
     // The report replaces the provisioner's demand for a publication.
     return await connection.call(connection.client.openEnrolment, { keepRevision: true });

@@ -28,7 +28,7 @@ import { combine, fetchListing, fromFile, gapsOf, type Listing } from './known.t
 import { describeRemains, otherKeyLines } from './remains.ts';
 import { type Selection, select } from './select.ts';
 
-export type RevokeOptions = ConnectionOptions & SiteChoice & { readonly yes?: true };
+export type RevokeOptions = ConnectionOptions & SiteChoice;
 
 interface Outcome extends RevokeOperatorResponse {
   readonly selection: Selection;
@@ -99,9 +99,9 @@ async function revokeAtProvisioner(
   const { tls } = connection.target;
   const ownKey = tls && holderOf(certificatesIn(tls.cert))?.keyHash;
   const isOwn = selection.keyHashes.some((each) => each === ownKey);
-  if (isOwn && !options.yes) {
+  if (isOwn) {
     const action = 'revoke the certificate that this command is using, and lose its access';
-    await confirm({ action, site: await fetchSiteLabel(connection) }, terminal);
+    await confirm(async () => ({ action, site: await fetchSiteLabel(connection) }), terminal);
   }
   // Asking afterwards also finds a token from the last moment, but needs a certificate that still works.
   const earlier = isOwn
