@@ -3,8 +3,9 @@
 #   docker compose -f deploy/compose/cluster.yml up --build
 #   docker compose -f deploy/compose/cluster.yml run --rm slipway cluster
 #
-# All gRPC traffic uses TLS, with development credentials that are generated on first start. PostgreSQL has no TLS and
-# no published port. Set POSTGRES_PASSWORD (letters and digits) before the first start for anything but a trial.
+# All gRPC traffic uses TLS, with development credentials that are generated on first start. PostgreSQL has no
+# published port and no TLS, so its URL has sslmode=disable.
+# Set POSTGRES_PASSWORD (letters and digits) before the first start for anything but a trial.
 # See docs/guides/run-a-cluster.md.
 
 x-hardened: &hardened
@@ -64,7 +65,7 @@ x-provisioner: &provisioner
     SLIPWAY_TLS_KEY: /etc/slipway/trust/provisioner-key.pem
     SLIPWAY_DISCOVERY: discovery:7412
     # cluster.name and cluster.advertise default to the container's host name.
-    SLIPWAY_CLUSTER_URL: postgres://slipway:${POSTGRES_PASSWORD:-development}@postgres/slipway
+    SLIPWAY_CLUSTER_URL: postgres://slipway:${POSTGRES_PASSWORD:-development}@postgres/slipway?sslmode=disable
     SLIPWAY_FEATURES_ED25519: "true"
     SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
     SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret

@@ -35,6 +35,7 @@ volume:
 
 postgres:
   # The name of your Secret with the database's URL. All its keys are mounted in /etc/slipway/postgres.
+  # Members verify the server, so add a private CA as ca.pem, and sslrootcert=/etc/slipway/postgres/ca.pem to the URL.
   secret: ""
   key: url
 

@@ -57,6 +57,17 @@ it.each([
   expect(await connect(`${url}?${query}`)).toContain(result);
 });
 
+/** The resolver reads this name as 127.0.0.1, but Slipway does not, so it stands for another host. */
+const otherHost = '127.1';
+
+it('refuses plain text to another host in every program, unless the URL allows it', async () => {
+  const remote = url.replace('127.0.0.1', otherHost);
+  const remedies = /does not support SSL.*enable TLS on the server.*sslmode=disable in cluster.url$/;
+  expect(await connect(remote)).toMatch(remedies);
+  await expect((await pool(remote)).query('select')).rejects.toThrow(remedies);
+  expect(await connect(`${remote}?sslmode=disable`)).toBe('plain');
+});
+
 it('reads the password file, and says why it has no password', async () => {
   const { password, port } = postgres();
   const [bare, file] = [url.replace(`:${password}`, ''), join(home, '.pgpass')];
@@ -157,7 +168,7 @@ describe('with a certificate for localhost from a private CA', () => {
     await postgres().start();
   });
 
-  const untrusted = /verifies the server.*sslrootcert.*sslmode=no-verify/;
+  const untrusted = /certificate.*sslrootcert.*sslmode=no-verify/;
   const wrongName = /host name that is in the certificate/;
 
   it.each([
@@ -170,6 +181,9 @@ describe('with a certificate for localhost from a private CA', () => {
     ['127.0.0.1', 'sslmode=verify-ca&sslrootcert=OTHER', {}, untrusted],
     ['127.0.0.1', 'sslmode=require&sslrootcert=CA', {}, wrongName],
     ['127.0.0.1', 'sslmode=verify-ca&sslrootcert=system', { SSL_CERT_FILE: 'CA' }, wrongName],
+    [otherHost, '', {}, untrusted],
+    [otherHost, '', { PGSSLROOTCERT: 'CA' }, wrongName],
+    [otherHost, 'sslmode=no-verify', {}, /^TLS$/],
     ['localhost', 'sslrootcert=system', { SSL_CERT_FILE: 'CA' }, /^TLS$/],
     ['localhost', 'sslrootcert=system', {}, untrusted],
     ['localhost', 'sslmode=require', {}, untrusted],

@@ -5,7 +5,8 @@ import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { loadProvisionerConfig } from '../config.ts';
-import { describeUrl } from '../state/store/postgres/url.ts';
+import { tlsModeOf } from '../state/store/postgres/tls-mode.ts';
+import { describeUrl, parametersOf, serversOf } from '../state/store/postgres/url.ts';
 
 const url = 'postgres://slipway:hunter2@db.example.net/slipway';
 
@@ -87,6 +88,26 @@ it.each([
   expect(() => load({ cluster })).toThrow(
     expect.toSatisfy((error) => !JSON.stringify(error).includes('hunter2')),
   );
+});
+
+it.each([
+  ['db.example.net/x', {}, ['verify-full']],
+  ['10.0.0.1,[fd00::1],0.0.0.0/x', {}, ['verify-full', 'verify-full', 'verify-full']],
+  ['127.0.0.1.example.net,localhost.example.net/x', {}, ['verify-full', 'verify-full']],
+  ['LocalHost,127.0.0.2,[::1],[::ffff:127.0.0.1]/x', {}, ['prefer', 'prefer', 'prefer', 'prefer']],
+  ['localhost,db,%2Frun/x', {}, ['prefer', 'verify-full', 'disable']],
+  ['localhost/x?host=db', {}, ['verify-full']],
+  ['db/x?hostaddr=127.0.0.1', {}, ['verify-full']],
+  ['/x', {}, ['prefer']],
+  ['/x', { PGHOST: 'db' }, ['verify-full']],
+  ['db/x?sslmode=&ssl=maybe&uselibpqcompat=true', { PGSSLMODE: 'Disable' }, ['verify-full']],
+  ['db/x', { PGSSLROOTCERT: 'ca.pem' }, ['verify-full']],
+  ['db/x?sslmode=prefer', {}, ['prefer']],
+  ['db/x?ssl=false', {}, ['disable']],
+  ['db/x', { PGSSLMODE: 'no-verify' }, ['no-verify']],
+])('connects to postgres://%s with %j in the modes %j', (rest, env, modes) => {
+  const given = `postgres://${rest}`;
+  expect(serversOf(parametersOf(given, env)).map((server) => tlsModeOf(server, given, env))).toEqual(modes);
 });
 
 it('warns about cluster settings without a URL', () => {

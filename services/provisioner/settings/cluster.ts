@@ -29,8 +29,8 @@ export const clusterFields = z
       .describe(
         'The URL of a PostgreSQL primary, version 15 or later, which makes this provisioner a member of ' +
           'a cluster: `postgres://slipway:PASSWORD@db.example.net/slipway`. Percent-encode the password. ' +
-          'The URL may name several servers and TLS settings. Each `site` has its own schema, so sites ' +
-          'may share a database.',
+          'The URL may name several servers and TLS settings. Without `sslmode`, a server on another host ' +
+          'needs a certificate from a trusted CA. Each `site` has its own schema, so sites may share a database.',
       ),
     url_file: secretPath()
       .optional()

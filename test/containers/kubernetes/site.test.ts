@@ -119,7 +119,7 @@ describe.skipIf(!canRun)("the chart's pods", () => {
     onTestFinished(() => void relay.close());
     const useNewDatabase = async () => {
       const { url } = await postgres.createDatabase();
-      site.operator.write('database.url', url.replace('127.0.0.1', gateway));
+      site.operator.write('database.url', `${url.replace('127.0.0.1', gateway)}?sslmode=disable`);
       await site.operator.run(guide('slipway-postgres'));
     };
     await useNewDatabase();

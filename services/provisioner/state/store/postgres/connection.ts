@@ -74,8 +74,7 @@ export class Connection extends EventEmitter {
     const failures: Error[] = [];
     for (const [index, server] of [...servers.slice(primary.index), ...servers.slice(0, primary.index)]) {
       try {
-        const attempts = server.host.startsWith('/') ? [() => false as const] : tlsAttempts(url, env);
-        this.#client = await this.#connectTo(server, parameters, attempts);
+        this.#client = await this.#connectTo(server, parameters, tlsAttempts(server, url, env));
         this._queryable = true;
         this.#client.on('error', (error) => {
           this._queryable = false;

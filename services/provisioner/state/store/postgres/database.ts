@@ -5,6 +5,7 @@ import type { ClientConfig, Pool, PoolClient, QueryConfig, QueryResultRow } from
 import type { Secret } from '../../../../../shared/trust/secret.ts';
 import { StoreError } from '../log-store.ts';
 import { Connection } from './connection.ts';
+import { verificationAdvice } from './tls-mode.ts';
 import { describeUrl } from './url.ts';
 
 const networkCodes =
@@ -186,7 +187,8 @@ export class Database implements Queryable {
     // If one of several servers may come back as the primary, the failure is transient.
     const decisive =
       failures.find(({ message, code }) => new DatabaseError(message, code).isTransient) ?? failures[0];
-    const causes = failures.map(({ message }) => message).join('; ');
+    const advice = new Set(failures.flatMap((failure) => verificationAdvice(failure) ?? []));
+    const causes = [...failures.map(({ message }) => message), ...advice].join('; ');
     return new DatabaseError(`PostgreSQL at ${this.address}: ${causes}`, decisive?.code);
   }
 }

@@ -8,6 +8,7 @@ import { createKeyedTables } from './keyed-schema.ts';
 import { refuseOlderMembers } from './member-versions.ts';
 import { compatibleVersion, migrations } from './migrations.ts';
 import { createRecordSideTables } from './record-side-tables.ts';
+import { verificationAdvice } from './tls-mode.ts';
 
 const minServerVersion = 150_000;
 /** Long enough to wait for another member's migration. */
@@ -43,12 +44,11 @@ export async function openDatabase(
 
 /** Adds advice to an error at start. A transient error becomes a DatabaseUnavailableError. */
 export function toStartError(error: DatabaseError): StartError {
-  const message = `cannot open the cluster's database: ${error.message}; ${adviceFor(error)}`;
+  // A failed verification has its advice in the message.
+  const advice = verificationAdvice(error) === undefined ? `; ${adviceFor(error)}` : '';
+  const message = `cannot open the cluster's database: ${error.message}${advice}`;
   return error.isTransient ? new DatabaseUnavailableError(message) : new StartError(message);
 }
-
-const verifies = "unlike psql, Slipway verifies the server's certificate even with sslmode=require";
-const skip = 'skip verification with sslmode=no-verify';
 
 function adviceFor({ code = '', message, isTransient }: DatabaseError): string {
   if (code === '42501') return 'grant the role CREATE on the database, or ownership of the schema';
@@ -58,12 +58,6 @@ function adviceFor({ code = '', message, isTransient }: DatabaseError): string {
     return 'check the user and password in cluster.url, and pg_hba.conf';
   if (code === '25006')
     return 'promote it, or let cluster.url name every server or an address that follows the primary';
-  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
-    return `${verifies}: use a host name that is in the certificate, or set sslrootcert to its CA with sslmode=verify-ca, or ${skip}`;
-  if (/CERT|^UNABLE_TO_/.test(code))
-    return `${verifies}: set sslrootcert in cluster.url to the file of its CA, or ${skip}`;
-  if (message.includes('not support SSL'))
-    return 'enable TLS on the server, or set sslmode=disable in cluster.url';
   if (!isTransient && /SSL|^ENOENT$|^EACCES$/.test(code))
     return 'check the host and the TLS files in cluster.url';
   return 'check cluster.url, and that the server is running';

@@ -1,8 +1,9 @@
 // Decides how a database connection is encrypted and verified. See "TLS" in docs/guides/run-a-cluster.md.
 
 import type { ConnectionOptions } from 'node:tls';
+import { parseIp } from '../../../../../shared/net/addresses.ts';
 import { readTlsFiles, withStandardFiles } from './tls-files.ts';
-import { parametersOf, type UrlParameters } from './url.ts';
+import { parametersOf, type Server, type UrlParameters } from './url.ts';
 
 export const tlsModes = [
   'disable',
@@ -27,15 +28,15 @@ export const sslValues = new Map<string | undefined, TlsMode>([
   ['no-verify', 'no-verify'],
 ]);
 
-/** Returns the mode in effect. The environment cannot weaken what the URL asks for. */
-export function tlsModeOf(url: string, env: NodeJS.ProcessEnv): TlsMode {
+/** Returns the mode that the URL or the environment selects, if any. The environment cannot weaken the URL's. */
+export function selectedTlsMode(url: string, env: NodeJS.ProcessEnv): TlsMode | undefined {
   const { sslmode, sslrootcert, sslcert, sslkey, ssl, uselibpqcompat } = parametersOf(url);
   const all = parametersOf(url, env);
   const known = tlsModes.find((mode) => mode === all.sslmode);
   if (sslmode === undefined) {
     if (sslrootcert || sslcert || sslkey) return 'require';
     const mode = sslValues.get(ssl) ?? (all.sslnegotiation === 'direct' ? 'require' : known);
-    return mode ?? (all.sslrootcert === 'system' ? 'require' : 'prefer');
+    return mode ?? (all.sslrootcert === 'system' ? 'require' : undefined);
   }
   if (uselibpqcompat === 'true' && sslmode === 'require') return sslrootcert ? 'verify-ca' : 'no-verify';
   if (uselibpqcompat === 'true' && sslmode === 'prefer') return 'no-verify';
@@ -43,9 +44,17 @@ export function tlsModeOf(url: string, env: NodeJS.ProcessEnv): TlsMode {
   return known ?? 'require';
 }
 
-/** Returns the ways to connect to a server over TCP, in order. */
-export function tlsAttempts(url: string, env: NodeJS.ProcessEnv): TlsAttempt[] {
-  const mode = tlsModeOf(url, env);
+/** Returns the mode for one of the URL's servers. By default, a server on another host is verified. */
+export function tlsModeOf({ host }: Server, url: string, env: NodeJS.ProcessEnv): TlsMode {
+  if (host.startsWith('/')) return 'disable';
+  // Any other name counts as another host, because a forged DNS reply could lead anywhere.
+  const isLoopback = host.toLowerCase() === 'localhost' || parseIp(host)?.range() === 'loopback';
+  return selectedTlsMode(url, env) ?? (isLoopback ? 'prefer' : 'verify-full');
+}
+
+/** Returns the ways to connect to a server, in order. */
+export function tlsAttempts(server: Server, url: string, env: NodeJS.ProcessEnv): TlsAttempt[] {
+  const mode = tlsModeOf(server, url, env);
   const plain = () => false as const;
   if (mode === 'disable') return [plain];
   const own = parametersOf(url);
@@ -67,4 +76,21 @@ function tlsOptions(mode: TlsMode, parameters: UrlParameters, env: NodeJS.Proces
   if (mode === 'verify-ca' && sslrootcert !== 'system')
     return { ...options, checkServerIdentity: () => undefined };
   return options;
+}
+
+/** Returns both remedies if a connection failed because the server could not be verified. */
+export function verificationAdvice(failure: {
+  code?: string | undefined;
+  message: string;
+}): string | undefined {
+  const { code = '', message } = failure;
+  const skip = 'skip verification with sslmode=no-verify';
+  if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
+    return `give cluster.url a host name that is in the certificate, or ${skip}`;
+  if (/CERT|^UNABLE_TO_|^INVALID_/.test(code))
+    return `the server needs a valid certificate from a trusted CA: set sslrootcert in cluster.url to the file of its CA, or ${skip}`;
+  // The driver gives this error no code.
+  if (message.includes('not support SSL'))
+    return 'enable TLS on the server, or accept plain text with sslmode=disable in cluster.url';
+  return undefined;
 }

@@ -3,7 +3,7 @@
 import { nearest } from '../../../../../shared/config/nearest.ts';
 import { messageOf } from '../../../../../shared/errors.ts';
 import { readTlsFiles } from './tls-files.ts';
-import { sslValues, tlsModeOf, tlsModes } from './tls-mode.ts';
+import { selectedTlsMode, sslValues, tlsModes } from './tls-mode.ts';
 import { parametersOf, queryOf, variableOf } from './url.ts';
 
 /** Other libpq parameters: the variable, and the values that describe what Slipway does anyway. */
@@ -76,7 +76,7 @@ function tlsWarnings(url: string, env: NodeJS.ProcessEnv): string[] {
   const parameters = parametersOf(url, env);
   const { sslmode, ssl, sslnegotiation = 'postgres', sslrootcert, uselibpqcompat } = parameters;
   const name = parametersOf(url).sslmode === undefined ? 'PGSSLMODE' : 'sslmode';
-  const mode = tlsModeOf(url, env);
+  const mode = selectedTlsMode(url, env) ?? 'the default';
   const verifies = (given: string | undefined) => given === 'require' || given === 'verify-full';
   if (sslmode !== undefined && !tlsModes.some((known) => known === sslmode))
     warnings.push(`${name} is not one of ${tlsModes.join(', ')}; using ${mode}`);
@@ -87,12 +87,12 @@ function tlsWarnings(url: string, env: NodeJS.ProcessEnv): string[] {
     !uselibpqcompat
   )
     warnings.push(`${name}=${sslmode} is overridden by other TLS parameters; using ${mode}`);
-  else if ((mode === 'allow' || mode === 'prefer') && (sslmode ?? sslrootcert) !== undefined)
+  else if (mode === 'allow' || mode === 'prefer')
     warnings.push(
       `sslmode=${mode} does not verify the server, and may use plain text; set sslmode=verify-full`,
     );
   if (ssl !== undefined && sslValues.get(ssl) !== mode && !(verifies(sslValues.get(ssl)) && verifies(mode)))
-    warnings.push(`ssl is ignored; using sslmode=${mode}`);
+    warnings.push(`ssl is ignored; using ${mode}`);
   if (!['postgres', 'direct'].includes(sslnegotiation))
     warnings.push('sslnegotiation is ignored: expected postgres or direct');
   if (sslrootcert === 'system' && env.SSL_CERT_DIR)
