@@ -202,19 +202,19 @@ export class Activation {
         this.#journal.transaction ??
         this.#save(planTransaction(configuration, targets, isRenewal, restorable, this.#journal));
       if (transaction.phase === 'PREPARING') {
+        const originals =
+          configuration.keepOriginals &&
+          saveOriginals(transaction, configuration.files, this.#journal, {
+            stateDir: this.#stateDir,
+            targets,
+            warn: this.#warnOfNoOriginal,
+          });
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,
           targets,
           warnAbout: this.#warnAbout,
         });
         const run = this.#serviceRun.describe(transaction);
-        const originals =
-          configuration.keepOriginals &&
-          saveOriginals(transaction, this.#journal, {
-            stateDir: this.#stateDir,
-            targets,
-            warn: this.#warnOfNoOriginal,
-          });
         transaction = this.#save({ ...transaction, phase: 'INSTALLING', originals }, { hook_run: run });
       }
       installFiles(transaction);
@@ -238,10 +238,10 @@ export class Activation {
       'a file could not keep all its permissions and attributes',
     );
 
-  readonly #warnOfNoOriginal = (path: string, why: string): void =>
+  readonly #warnOfNoOriginal = (path: string): void =>
     this.#options.log.warn(
-      { event: 'original_not_kept', path, why },
-      'cannot keep the original of a replaced file; the file stays in place if a configuration drops it',
+      { event: 'original_not_kept', path },
+      'an older agent may have written this file, so it has no original, and stays in place if a configuration drops it',
     );
 
   #commit(transaction: Transaction): void {

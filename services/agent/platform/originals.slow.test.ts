@@ -1,5 +1,5 @@
-import { readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { chmodSync, chownSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
 import { stateEntries } from '../control/state-entries.ts';
@@ -76,13 +76,39 @@ test.each([true, false])(
   },
 );
 
-test.each(['too large', 'damaged'])('leaves a file in place if its original is %s', async (fault) => {
+test('leaves a file in place if its original is damaged', async () => {
   const { node, replace, drop, copies } = setUp();
-  if (fault === 'too large') node.write('web/conf', 'x'.repeat(2 ** 24 + 1));
   await replace('one');
-  if (fault === 'damaged') for (const copy of copies()) writeFileSync(copy, 'noise');
+  for (const copy of copies()) writeFileSync(copy, 'noise');
   expect([await drop(), node.read('web/conf')]).toEqual([true, 'one']);
 });
+
+test('replaces nothing and runs no hook if the originals together exceed the limit', async () => {
+  const { node, copies } = setUp();
+  node.write('large', 'x'.repeat(2 ** 24));
+  node.hooks = { activate: 'touch $APP/ran' };
+  const files = [node.file('web/conf', 'new'), node.file('large', 'new')];
+  expect(await node.provision({ files, keepOriginals: true })).toBe(false);
+  expect(await node.failure()).toMatch(/large .*16 MiB.*keep_originals/);
+  expect([node.read('web/conf'), node.read('large')?.length, copies()]).toEqual(['original', 2 ** 24, []]);
+  expect(readdirSync(node.allowed).sort()).toEqual(['large', 'web']);
+  rmSync(join(node.allowed, 'large'));
+  expect(await node.provision({ files, keepOriginals: true })).toBe(true);
+});
+
+test.runIf(process.geteuid?.() === 0)(
+  "replaces another user's file in a shared directory only if the configuration names that owner",
+  async () => {
+    const { node, replace, drop, path } = setUp();
+    chmodSync(dirname(path), 0o775);
+    chownSync(path, 1234, 0);
+    expect([await replace('one'), node.read('web/conf')]).toEqual([false, 'original']);
+    await node.provision({ files: [node.file('web/conf', 'one', { owner: '1234' })], keepOriginals: true });
+    expect(node.read('web/conf')).toBe('one');
+    await drop();
+    expect([node.read('web/conf'), statSync(path).uid]).toEqual(['original', 1234]);
+  },
+);
 
 test('an original that has no place any more does not fail the activation', async () => {
   const { node, replace, drop } = setUp();

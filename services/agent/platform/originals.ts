@@ -5,8 +5,8 @@
 // brings Slipway's version back. For example, a profile replaces the package's nginx.conf twice and then drops it, and
 // nginx reloads the package's file. An agent that is not root restores the file as its own user.
 //
-// A file gets no copy, and is still replaced, if it exceeds the size limit, is unreadable, or is another user's in a
-// shared directory. A full disk fails the activation instead.
+// The activation fails before it replaces anything if a copy cannot be made: the file exceeds the size limit, is
+// unreadable or is another user's in a shared directory, or the disk is full.
 //
 // The copies outlast a reset, a reprovisioning and a new name, and are still restored after keep_originals is turned
 // off. If a copy is damaged, or its path can no longer be written, the dropped file stays in place and the copy is
@@ -16,6 +16,7 @@ import { hash } from 'node:crypto';
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stateDirectory } from '../../../shared/agent/state/layout.ts';
+import type { ManifestFile } from '../../../shared/agent/state/node-state.ts';
 import { errorCode } from '../../../shared/errors.ts';
 import { withoutGroupAccess } from '../../../shared/files/metadata.ts';
 import {
@@ -36,17 +37,15 @@ const maxMiB = 16;
 /**
  * Durably copies the files that the transaction replaces for the first time. Call it before any of them is replaced.
  *
- * @param warn receives each file that gets no copy, with the reason
- * @throws file system errors, as on a full disk
+ * @param files the configuration's files
+ * @param warn receives each file that an older agent may have written, which therefore gets no copy
+ * @throws Error if an original cannot be kept, with the cause
  */
 export function saveOriginals(
   { changes }: Transaction,
+  files: readonly ManifestFile[],
   journal: Journal,
-  {
-    stateDir,
-    targets,
-    warn,
-  }: { stateDir: string; targets: Targets; warn: (path: string, why: string) => void },
+  { stateDir, targets, warn }: { stateDir: string; targets: Targets; warn: (path: string) => void },
 ): Original[] {
   const { created, replaced = [], originals = [] } = journal;
   const delivered = new Set([...created, ...replaced, ...originals.map(({ path }) => path)]);
@@ -54,12 +53,15 @@ export function saveOriginals(
   const saved: Original[] = [];
   for (const { path, action } of changes) {
     if (action !== 'REPLACE' || delivered.has(path)) continue;
-    const file = mayLackReplacedFiles(journal)
-      ? 'an older agent may have written it'
-      : readTarget(path, freeBytes, targets);
-    if (typeof file === 'string') {
-      warn(path, file);
+    if (mayLackReplacedFiles(journal)) {
+      warn(path);
       continue;
+    }
+    const file = readTarget(path, files.find((each) => each.path === path)?.uid, freeBytes, targets);
+    if (typeof file === 'string') {
+      throw new Error(
+        `the original of ${path} cannot be kept, because ${file}; move the file away, or set keep_originals to false`,
+      );
     }
     const { content, ...attributes } = file;
     const copy = copyPath(stateDir, path);
@@ -80,13 +82,13 @@ function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, cr
   return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
 }
 
-/** Returns the content with the attributes that the agent can restore, or the reason why the file is not kept. */
-function readTarget(path: string, maxBytes: number, targets: Targets) {
+/** Returns the content with the attributes that the agent can restore, or the reason why the file cannot be kept. */
+function readTarget(path: string, newOwner: number | undefined, maxBytes: number, targets: Targets) {
   try {
     return withPinnedParent(path, (pinned) =>
       withRegularFile(pinned, (descriptor, stats) => {
         if (stats.size > maxBytes) return `the node's originals would exceed ${maxMiB} MiB`;
-        if (targets.isPlanted({ path }, stats))
+        if (targets.isPlanted({ path, uid: newOwner }, stats))
           return `it belongs to user ${stats.uid} in a shared directory`;
         const { uid = process.geteuid?.(), gid } = assignableOwner(stats);
         const bits = stats.mode & (uid === stats.uid && gid === stats.gid ? 0o7777 : 0o777);
