@@ -163,6 +163,16 @@ describe('openTrust', () => {
     close();
   });
 
+  it('denies the default names if cert_deny_list is empty', async () => {
+    const opened = await open({
+      features: { jwt: true },
+      jwt_verify_cert: keys.jwt_verify_cert,
+      cert_deny_list: [],
+    }).trust;
+    expect(opened.enrolment.denyList.match('bob.mcollective')).toBeDefined();
+    opened.close();
+  });
+
   it('verifies tokens, loads the signing key, and stops watching files when closed', async () => {
     writeFileSync(join(folder, 'signing.seed'), site.seed);
     writeFileSync(join(folder, 'tokens'), 'new\nold\n');

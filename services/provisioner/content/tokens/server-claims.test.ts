@@ -52,9 +52,14 @@ describe('collectives', () => {
       ['mcollective'],
     ],
     [
-      'taken from the configuration without trimming',
+      'taken from the configuration, and trimmed as the node does',
       configured({ ...choria, collectives: 'a, b,' }),
-      ['a', ' b', ''],
+      ['a', 'b', ''],
+    ],
+    [
+      'the default if the values are padded',
+      configured({ 'plugin.security.provider': ' choria ', collectives: ' ' }),
+      ['choria'],
     ],
     ['the default if the configured value is empty', configured({ ...choria, collectives: '' }), ['choria']],
     [

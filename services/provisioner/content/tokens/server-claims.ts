@@ -81,8 +81,8 @@ function tooSoon(exp: number | undefined, left: number): string {
 /** Returns the collectives of the claims, or else of the settings, or else the default. */
 export function collectivesOf({ serverClaims, configuration }: HelperReply): readonly string[] {
   if (serverClaims?.collectives && serverClaims.collectives.length > 0) return serverClaims.collectives;
-  const configured = configuration.get('collectives');
-  // Not trimmed, because nodes do not trim this setting and the token must name the same collectives.
-  if (configured) return configured.split(',');
-  return [configuration.get('plugin.security.provider') === 'choria' ? 'choria' : 'mcollective'];
+  // Choria Server trims each value and each item of a list, and the token must name the same collectives.
+  const configured = configuration.get('collectives')?.trim();
+  if (configured) return configured.split(',').map((name) => name.trim());
+  return [configuration.get('plugin.security.provider')?.trim() === 'choria' ? 'choria' : 'mcollective'];
 }
