@@ -122,8 +122,9 @@ services:
       SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
       # The secret from the provisioning token.
       SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
-      # "optional" also serves nodes without a node key, such as a mock node without --node-key.
-      SLIPWAY_NODE_KEYS: optional
+      # The store is disposable, so it needs neither "slipway identity open" nor backups.
+      SLIPWAY_EMPTY_STORE: open
+      SLIPWAY_BACKUP_WITHIN: 0s
       SLIPWAY_PROFILES: /etc/slipway/profiles/profiles.yaml
       SLIPWAY_FEATURES_FILES: "true"
       # The CAs that sign the nodes' certificates. "docker compose exec provisioner slipway ca show" prints the root.

@@ -26,7 +26,7 @@ export async function prepareDemo(options: DemoOptions, directory: string): Prom
     directory,
     nodes,
     tls: insecure ? 'insecure' : 'required',
-    nodeKeys: !insecure,
+    ...(!insecure && { nodeKeys: true, credentials: { maxUses: nodes } }),
     helper: helper ?? `sh ${quoteWord(`${projectRoot()}/examples/helpers/minimal.sh`)}`,
     discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
     // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.

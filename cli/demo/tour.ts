@@ -21,7 +21,7 @@ export async function startNewMachines(stack: Stack): Promise<void> {
   const tokenFile = join(stack.directory, 'approval.jwt');
   await writeFile(tokenFile, await mintToken(stack.trust, { requiresApproval: true }), { mode: 0o600 });
   await stack.addSwarm('new-machines', [
-    ...['--nodes', String(newMachines), '--identity', 'new.swarm.local', '--node-key'],
+    ...['--nodes', String(newMachines), '--identity', 'new.swarm.local'],
     ...['--listen', '127.0.0.1:0', '--addresses', 'ports'],
     ...['--discovery', `127.0.0.1:${stack.ports.nodes}`, '--jwt-file', tokenFile],
     ...['--dir', stack.nodesDirectory],

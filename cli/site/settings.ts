@@ -3,10 +3,16 @@
 import { dirname, join, resolve } from 'node:path';
 import { agentSchema } from '../../services/agent/config.ts';
 import { discoverySchema } from '../../services/discovery/config.ts';
-import { provisionerSchema } from '../../services/provisioner/config.ts';
-import { readConfigFile } from '../../shared/config/config-file.ts';
+import {
+  type EnrolmentSettings,
+  provisionerSchema,
+  readEnrolmentSettings,
+} from '../../services/provisioner/config.ts';
+import { type ConfigFile, readConfigFile } from '../../shared/config/config-file.ts';
+import { overlayEnvironment } from '../../shared/config/environment.ts';
 import { secretsIn } from '../../shared/config/exposed-secrets.ts';
 import { type PathContext, resolvePaths } from '../../shared/config/paths.ts';
+import { settingsOf } from '../../shared/config/schema.ts';
 import { ConfigError } from '../../shared/config-error.ts';
 import { UsageError } from '../command-error.ts';
 import type { Service } from './file-table.ts';
@@ -76,9 +82,11 @@ export function isPublishing(site: string): boolean {
   return readSettings(site, 'provisioner').get('publish') === 'true';
 }
 
-export function usesNodeKeys(site: string, env: NodeJS.ProcessEnv = {}): boolean {
-  const mode = env.SLIPWAY_NODE_KEYS || readSettings(site, 'provisioner').get('node_keys');
-  return !['off', 'false'].includes(mode ?? 'off');
+/** Returns the provisioner's `node_keys` and `empty_store`, with their defaults. */
+export function readEnrolment(site: string, env: NodeJS.ProcessEnv = {}): EnrolmentSettings {
+  const written = rawSettings(site, 'provisioner');
+  const { settings } = overlayEnvironment(written, settingsOf(provisionerSchema), env, 'provisioner');
+  return readEnrolmentSettings(settings);
 }
 
 /** Returns true if the settings file itself contains a secret, such as a database password. */
@@ -86,7 +94,7 @@ export function hasInlineSecret(site: string, service: Service): boolean {
   return secretsIn(rawSettings(site, service), settingsSchemas[service]).length > 0;
 }
 
-function rawSettings(site: string, program: keyof typeof settingsSchemas): object {
+function rawSettings(site: string, program: keyof typeof settingsSchemas): ConfigFile['settings'] {
   try {
     return readConfigFile({ path: siteFile(site, sitePaths[program]), namedBy: undefined }).settings;
   } catch (error) {

@@ -16,7 +16,7 @@ import type { Terminal } from '../terminal.ts';
 import { storeOf } from './backup/site-store.ts';
 import { sitePaths } from './file-table.ts';
 import { isOnKubernetes, layoutOf, siteFile } from './layout.ts';
-import { readSettings, usesNodeKeys } from './settings.ts';
+import { readEnrolment } from './settings.ts';
 
 export interface StoreReading {
   /** Undefined if the site has no store. */
@@ -56,9 +56,9 @@ function whyIncomplete(
 ): string | undefined {
   if (awaitsRestore(site, stored)) return 'a restore waits for the provisioner to load it';
   if (stored === undefined) return hasNeverRun(site, dataDir) ? undefined : 'it is missing or empty';
-  if (stored.isRestored && usesNodeKeys(site, env)) return unopenedStores.restored;
-  const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
-  return closesEmptyStore && !stored.hasEnrolment ? unopenedStores.new : undefined;
+  const enrolment = readEnrolment(site, env);
+  if (stored.isRestored && enrolment.node_keys !== 'off') return unopenedStores.restored;
+  return enrolment.empty_store === 'closed' && !stored.hasEnrolment ? unopenedStores.new : undefined;
 }
 
 /** A container cannot delete a restore that it has loaded. */

@@ -174,10 +174,15 @@ export function parseFlags(args: readonly string[], hostName: string): MockNodeC
     parseCount(values['streams-per-connection'], maxStreamsPerConnection),
   );
   const tls = read('tls-mode', true, () => parseTlsMode(values['tls-mode']));
-  const nodeKey = values['node-key'] === true;
+  if (values['node-key'] && values['no-node-key'])
+    refuse('node-key', 'cannot be combined with --no-node-key');
+  const nodeKey = values['node-key'] ?? (tls && !values['no-node-key']);
   if (nodeKey && !tls) refuse('node-key', 'needs TLS, because the key signs the boot certificate');
   if (nodeKey && discovery === undefined && values.ca === undefined)
-    refuse('node-key', "needs --ca or --discovery, to learn the CA of the provisioner's certificate");
+    refuse(
+      'ca',
+      "is required for node keys, to check the provisioner's certificate; pass --ca or --discovery, or --no-node-key",
+    );
   const directory = pathOf('dir');
   const tokenFile = pathOf('jwt-file');
   const secretFile = pathOf('secret-file');

@@ -33,8 +33,9 @@ Simulate one node that needs provisioning, or a swarm of them. Defaults are in p
                             nodes do not report
   --tls-mode required       use a new certificate for each boot, and sign reports (default)
              insecure       disable encryption
-  --node-key                give each node a lasting node key, and require the provisioner's certificate;
-                            needs TLS, and --ca or --discovery
+  --node-key                give each node a lasting node key, and require the provisioner's certificate
+                            (default with TLS); needs --ca or --discovery
+  --no-node-key             simulate agents that have no node key
   --managed                 accept services, discovery's addresses and agent releases, without running,
                             downloading or contacting anything; report facts like those of a real agent
   --facts-file PATH         JSON object to merge over the facts of managed nodes
@@ -74,6 +75,7 @@ const options = {
   ca: { type: 'string' },
   'tls-mode': { type: 'string', default: 'required' },
   'node-key': { type: 'boolean' },
+  'no-node-key': { type: 'boolean' },
   managed: { type: 'boolean' },
   'facts-file': { type: 'string' },
   'share-certificate': { type: 'boolean' },

@@ -40,6 +40,7 @@ import { StoreProbe } from './monitoring/problems/store-probe.ts';
 import { openTracer } from './monitoring/tracing/open-tracer.ts';
 import { Webhooks } from './monitoring/webhooks/webhooks.ts';
 import { withoutDatabasePassword } from './settings/cluster.ts';
+import { openUnlessLost } from './startup/first-opening.ts';
 import { openCluster } from './startup/open-cluster.ts';
 import { openStores } from './startup/open-stores.ts';
 import { openPublishedProfiles } from './startup/published-profiles.ts';
@@ -264,6 +265,11 @@ export async function createApp(
     await pollKey();
     void repeat({ clock, signal: stopping.signal }, { everyMs: 2_000, waitsFirst: true }, pollKey);
     await checkNodeKeysMode(config.node_keys, stores.keyed);
+    await waitForDatabase(
+      () => openUnlessLost(config, stores, provisioner.nodeKeys.enrolmentSwitch),
+      config,
+      context,
+    );
     await webhooks.register();
     // Restore the pause before the API can change it.
     await waitForDatabase(() => provisioner.pause.restore(), config, context);

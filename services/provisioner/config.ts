@@ -38,8 +38,6 @@ import { CommandError, parseHelperCommand } from './content/helper/command.ts';
 import { readTokenFile, TokenFileError } from './content/tokens/token-file.ts';
 import { confirmTimeoutMs } from './cycle/confirmations.ts';
 import type { AttestationSettings } from './identity/attestation/tpm-list.ts';
-import type { NodeKeysMode } from './model/binding.ts';
-import { nodeKeysModes } from './model/binding.ts';
 import type { CertificateSettings } from './model/certificate-settings.ts';
 import { certificatesFields } from './settings/certificates.ts';
 import {
@@ -49,10 +47,19 @@ import {
   type MemberConfig,
   memberConfigOf,
 } from './settings/cluster.ts';
+import {
+  type EnrolmentSettings,
+  enrolmentFields,
+  enrolmentOf,
+  needsTokens,
+  type WrittenEnrolment,
+} from './settings/enrolment.ts';
 import { joinField, joinWarnings } from './settings/join.ts';
 import { checkSecretsDirectory, publishingWarnings } from './settings/publishing.ts';
 import { webhooksField, webhookWarnings } from './settings/webhooks.ts';
 import { readDigestKeyFile } from './updates/deliveries/digest-key.ts';
+
+export type { EnrolmentSettings };
 
 /** The entries of `expiry_files`. @limit credentials A configuration error. */
 const maxExpiryFiles = 100;
@@ -91,14 +98,14 @@ const fields = {
       description:
         'How long a node has to confirm its configuration after the run. With a long `restart_splay`, the ' +
         'default is extended so that the node still has at least half of the usual time after that delay.',
-      defaultText: 'twice the interval, at least `60s`',
+      defaultText: '`10m`, or twice the interval if that is longer',
     }),
   reconnect_timeout: duration({ max: '1h' })
     .refine((ms) => ms === 0 || ms >= 1_000, 'expected 0s, or at least 1s')
-    .prefault('0s')
+    .prefault('2m')
     .describe(
       "How long a node has to connect to discovery after an update's hooks, before it rolls back. `0s` " +
-        'turns the check off, and any other value must be at least `1s`. `slipway init` writes `2m`.',
+        'turns the check off, and any other value must be at least `1s`.',
     ),
   run_timeout: duration()
     .prefault('10m')
@@ -132,7 +139,7 @@ const fields = {
         'Needs TLS.',
     ),
   require_newer_commit: flag()
-    .default(false)
+    .default(true)
     .describe(
       '`slipway apply --yes` also needs `--allow-older`, unless its checkout contains the commit of the ' +
         'current revision.',
@@ -190,16 +197,15 @@ const fields = {
         'has `dry_run`.',
     ),
   update_catch_up: duration({ max: '365d' })
-    .prefault('0s')
+    .prefault('30d')
     .describe(
-      'How long after the start of a rollout an absent node still receives its update. `0s` turns this ' +
-        'off. `slipway init` writes `30d`.',
+      'How long after the start of a rollout an absent node still receives its update. `0s` turns this off.',
     ),
   keep_originals: flag()
-    .default(false)
+    .default(true)
     .describe(
       'Agents keep the original of each file that they replace, and restore it when a configuration ' +
-        'drops the file. `slipway init` turns it on.',
+        'drops the file.',
     ),
   digest_key_file: secretPath()
     .optional()
@@ -236,19 +242,9 @@ const fields = {
         'every 5 s. A missing file is ignored, and one without read permission is logged once as ' +
         '`expiry_file_unreadable`.',
     ),
-  // YAML 1.1 tools write `off` as false.
-  node_keys: z
-    .preprocess((value) => (value === false ? 'off' : value), enumOf(nodeKeysModes))
-    .default('off')
-    .describe("Whether each name is bound to its machine's key. Needs TLS and `features.jwt`."),
-  empty_store: enumOf(['open', 'closed'])
-    .default('open')
-    .describe(
-      'With `closed`, an empty store enrols no machine until `slipway identity open`, because it may ' +
-        'replace a lost one. Needs `node_keys`.',
-    ),
+  ...enrolmentFields,
   backup_within: duration({ max: '365d' })
-    .prefault('0s')
+    .prefault('2d')
     .describe(
       'How soon a backup must follow a binding, a retirement, a revision or a stored secret, before the ' +
         'site reports a problem. `0s` turns the check off.',
@@ -287,26 +283,25 @@ const fields = {
     .describe('The lifetime of a server token if the helper sets no `server_claims.exp`.'),
   cert_deny_list: listOf(z.string())
     .superRefine(checkDenyList)
+    .transform((patterns) => (patterns.length === 0 ? undefined : patterns))
     .optional()
     .meta({
       description:
         'RE2 expressions. A CSR or an issued certificate is denied if one matches any part of a requested name. ' +
-        `Setting it replaces the default: \`${defaultDenyPatterns.join('`, `')}\`.`,
+        `A list that is not empty replaces the default: \`${defaultDenyPatterns.join('`, `')}\`.`,
       defaultText: "Choria's user names",
     }),
   cert_allowed_names: listOf(text('a pattern such as *.example.net').superRefine(checkAllowedName))
-    .optional()
-    .meta({
-      description:
-        "Globs for the DNS names that a CSR may request besides the node's identity. `[]` allows only the " +
-        'identity. `cert_deny_list` takes precedence.',
-      defaultText: 'any name',
-    }),
+    .default([])
+    .describe(
+      "Globs for the DNS names that a CSR may request besides the node's identity. `['*']` allows any name, " +
+        "also another node's. `cert_deny_list` takes precedence.",
+    ),
   certificates: certificatesFields,
   features: z
     .object({
       jwt: flag()
-        .default(false)
+        .default(true)
         .describe('Require a valid provisioning token, and pass its claims to the helper.'),
       ed25519: flag()
         .default(false)
@@ -379,6 +374,9 @@ const fields = {
 type Features = Readonly<{ features: { jwt: boolean; ed25519: boolean; pki: boolean } }>;
 type Cluster = Readonly<{ cluster: ClusterSettings }>;
 
+/** The settings from which the value of `node_keys` follows. */
+const nodeKeysPaths = ['node_keys', 'features.jwt', 'features.ed25519', 'tls.mode'] as const;
+
 const oneClusterUrl = rule<Cluster>(['cluster.url', 'cluster.url_file'], ({ cluster }) =>
   cluster.url !== undefined && cluster.url_file !== undefined
     ? 'expected one of cluster.url and cluster.url_file, got both'
@@ -406,11 +404,11 @@ export const provisionerSchema = z.object(fields).check(
         ? 'is required: expected a command, unless profiles is set'
         : undefined,
   ),
-  rule<Readonly<{ node_keys: NodeKeysMode; attestation: AttestationSettings }>>(
-    ['attestation.tpm', 'attestation.tpm_ca', 'attestation.required', 'node_keys'],
-    ({ node_keys: mode, attestation: { tpm, tpm_ca: ca, required } }) => {
-      if (tpm !== undefined)
-        return mode === 'off' ? 'needs node keys; set node_keys to optional or required' : undefined;
+  rule<WrittenEnrolment & { readonly attestation: AttestationSettings }>(
+    ['attestation.tpm', 'attestation.tpm_ca', 'attestation.required', ...nodeKeysPaths],
+    (config) => {
+      const { tpm, tpm_ca: ca, required } = config.attestation;
+      if (tpm !== undefined) return demandNodeKeys(config);
       return ca !== undefined || required
         ? 'is required if attestation.tpm_ca or attestation.required is set'
         : undefined;
@@ -421,15 +419,11 @@ export const provisionerSchema = z.object(fields).check(
       ? 'needs TLS, because any caller could otherwise publish profiles; set tls.mode to required'
       : undefined,
   ),
-  rule<Readonly<{ node_keys: NodeKeysMode; join: readonly unknown[] }>>(['join', 'node_keys'], (config) =>
-    config.join.length > 0 && config.node_keys === 'off'
-      ? 'needs node keys; set node_keys to optional or required'
-      : undefined,
+  rule<WrittenEnrolment & { readonly join: readonly unknown[] }>(['join', ...nodeKeysPaths], (config) =>
+    config.join.length > 0 ? demandNodeKeys(config) : undefined,
   ),
-  rule<Readonly<{ node_keys: NodeKeysMode; empty_store: string }>>(['empty_store', 'node_keys'], (config) =>
-    config.empty_store === 'closed' && config.node_keys === 'off'
-      ? 'needs node keys; set node_keys to optional or required'
-      : undefined,
+  rule<WrittenEnrolment>(['empty_store', ...nodeKeysPaths], (config) =>
+    config.empty_store === 'closed' ? demandNodeKeys(config) : undefined,
   ),
   oneClusterUrl,
   rule<Cluster & { readonly leader_election: boolean }>(
@@ -443,21 +437,18 @@ export const provisionerSchema = z.object(fields).check(
     ['jwt_verify_cert', 'features.jwt', 'features.ed25519'],
     ({ features, jwt_verify_cert: key }) => {
       if (key !== undefined || !needsTokens(features)) return undefined;
-      const feature = features.jwt ? 'features.jwt' : 'features.ed25519, which turns features.jwt on,';
-      return `is required: ${feature} needs the key that verifies provisioning tokens`;
+      const turnedOn = features.ed25519 ? 'features.jwt and features.ed25519' : 'features.jwt';
+      return `is required: set it to the key that verifies provisioning tokens, or set ${turnedOn} to false to configure any machine without a token`;
     },
   ),
-  rule<Features & Readonly<{ node_keys: NodeKeysMode; tls: { mode: string } }>>(
-    ['node_keys', 'features.jwt', 'features.ed25519', 'tls.mode'],
-    ({ node_keys: mode, features, tls }) => {
-      if (mode === 'off') return undefined;
-      if (tls.mode === 'insecure')
-        return 'needs TLS, because a node key signs the certificate of each boot; set tls.mode to required';
-      return needsTokens(features)
-        ? undefined
-        : 'needs features.jwt, because a node enrols with its token; turn it on';
-    },
-  ),
+  rule<WrittenEnrolment>(nodeKeysPaths, ({ node_keys: mode, features, tls }) => {
+    if (mode === undefined || mode === 'off') return undefined;
+    if (tls.mode === 'insecure')
+      return 'needs TLS, because a node key signs the certificate of each boot; set tls.mode to required';
+    return needsTokens(features)
+      ? undefined
+      : 'needs features.jwt, because a node enrols with its token; turn it on';
+  }),
   rule<Features & { readonly jwt_signing_key?: unknown }>(
     ['jwt_signing_key', 'features.ed25519'],
     ({ features, jwt_signing_key: key }) =>
@@ -467,8 +458,11 @@ export const provisionerSchema = z.object(fields).check(
   ),
 );
 
-function needsTokens({ jwt, ed25519 }: Features['features']): boolean {
-  return jwt || ed25519;
+function demandNodeKeys(config: WrittenEnrolment): string | undefined {
+  if (enrolmentOf(config).node_keys !== 'off') return undefined;
+  return config.node_keys === 'off'
+    ? 'needs node keys; set node_keys to optional or required'
+    : 'needs node keys, which need TLS and features.jwt; turn both on';
 }
 
 /** A pattern that does not compile would deny nothing. */
@@ -498,7 +492,7 @@ export const ignoredChoriaKeys: readonly string[] = [
   'rego_policy',
 ];
 
-type Settings = Loaded<ReturnType<typeof loadSettings>['config']>['config'];
+type Settings = Readonly<ReturnType<typeof loadSettings>['config']>;
 
 /** The settings, with the secrets resolved from `token` or `token_file`. */
 export type ProvisionerConfig = Settings & {
@@ -518,7 +512,13 @@ export type ProvisionerConfig = Settings & {
 export const pendingRestoreFolder = 'pending-restore';
 
 function loadSettings(source: ConfigSource) {
-  return loadConfig({ schema: provisionerSchema, service: 'provisioner', source, ignoredChoriaKeys });
+  const { config, warnings } = loadConfig({
+    schema: provisionerSchema,
+    service: 'provisioner',
+    source,
+    ignoredChoriaKeys,
+  });
+  return { config: { ...config, ...enrolmentOf(config) }, warnings };
 }
 
 /**
@@ -579,6 +579,17 @@ export function loadCertificateSettings(source: ConfigSource): CertificateSettin
   const unchecked = Object.fromEntries(Object.keys(fields).map((key) => [key, z.unknown().optional()]));
   const schema = z.object({ ...unchecked, certificates: fields.certificates });
   return loadConfig({ schema, service: 'provisioner', source, ignoredChoriaKeys }).config.certificates;
+}
+
+/** Returns `node_keys` and `empty_store` for unvalidated settings. An invalid setting counts as left out. */
+export function readEnrolmentSettings(settings: object): EnrolmentSettings {
+  const schema = z.object({
+    node_keys: fields.node_keys.catch(undefined),
+    empty_store: fields.empty_store.catch(undefined),
+    features: fields.features.catch(fields.features.parse({})),
+    tls: z.object({ mode: z.string() }).catch({ mode: 'required' }),
+  });
+  return enrolmentOf(schema.parse(settings));
 }
 
 function tokensOf({ token, token_file: file }: Settings): readonly Secret[] {
@@ -650,10 +661,6 @@ function warningsAbout(config: ProvisionerConfig, env: ConfigSource['env']): str
     withoutEffect('jwt_signing_key', 'ed25519');
   if (config.jwt_signing_token !== undefined && !ed25519) withoutEffect('jwt_signing_token', 'ed25519');
   if (config.cert_deny_list !== undefined && !pki && !hasAuthority) withoutEffect('cert_deny_list', 'pki');
-  if (config.cert_deny_list?.length === 0 && (pki || hasAuthority))
-    warnings.push(
-      'cert_deny_list is empty, so no name is denied; remove it to get the default list, as in Choria',
-    );
   if (config.upgrades_repository !== undefined && !upgrades) withoutEffect('upgrades_repository', 'upgrades');
   if (config.upgrades_optional && !upgrades) withoutEffect('upgrades_optional', 'upgrades');
   if (upgrades && config.upgrades_repository === undefined) {

@@ -64,6 +64,7 @@ export class Site {
         data_dir: join(this.folder, 'data'),
         shutdown_grace: '5s',
         ...settings,
+        features: { jwt: false, ...(settings.features as object) },
       }),
     );
     const { config } = loadProvisionerConfig({ file: join(this.folder, 'provisioner.yaml'), env: {} });

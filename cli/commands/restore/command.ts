@@ -25,7 +25,7 @@ import { assumeOption } from '../../site/revocations.ts';
 import { type ContainerEngine, findContainerEngine } from '../../site/runtime/container-engine.ts';
 import { installSite } from '../../site/runtime/runtime.ts';
 import { assertSystemdSite } from '../../site/runtime/systemd.ts';
-import { usesNodeKeys } from '../../site/settings.ts';
+import { readEnrolment } from '../../site/settings.ts';
 import type { Terminal } from '../../terminal.ts';
 
 interface Options extends Omit<RestoreOptions, 'decryption'> {
@@ -174,7 +174,7 @@ ${caAdvice(site, newerCas)}
 If the certificates have expired or this host has a new name, run "slipway certs renew [--host NAME]".
 ${runtime === 'systemd' ? 'This command also starts the units. Check the site:' : 'Make sure that the old provisioner is stopped, and start the site:'}
 ${list([...start, ...select, 'slipway status'])}
-${usesNodeKeys(site) ? openStep(since) : repeatStep(since)}`;
+${readEnrolment(site).node_keys === 'off' ? repeatStep(since) : openStep(since)}`;
 }
 
 function caAdvice(site: string, { kinds, stale, reverted }: NewerCas): string {

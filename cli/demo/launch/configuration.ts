@@ -15,7 +15,7 @@ export interface StackOptions {
   readonly groups?: readonly string[];
   /** The provisioner's features. Default: `jwt` and `ed25519` if TLS is required, otherwise none. */
   readonly features?: StackFeatures;
-  /** Requires node keys, and limits the token to one use for each node. Needs TLS. */
+  /** Requires node keys. Needs TLS. */
   readonly nodeKeys?: boolean;
   /** Variations of the generated credentials. */
   readonly credentials?: TrustOptions;
@@ -91,12 +91,13 @@ export function provisionerConfig({ options, ports, trust }: Layout): Record<str
     monitor_host: '127.0.0.1',
     monitor_port: ports.provisionerMonitor,
     tls: tlsConfig('provisioner', options, trust),
-    ...(trust && { token_file: trust.secret, features }),
+    features: { jwt: false, ...features },
+    ...(trust && { token_file: trust.secret }),
     ...(trust && checksTokens(options) && { jwt_verify_cert: trust.verificationKey }),
     ...(trust && features.ed25519 && { jwt_signing_key: trust.signingKey }),
     discovery: [`127.0.0.1:${ports.consumers}`],
     node_networks: ['127.0.0.0/8'],
-    ...(options.nodeKeys && { node_keys: 'required' }),
+    ...(!options.nodeKeys && { node_keys: 'off' }),
     helper: options.helper,
     data_dir: join(options.directory, 'provisioner-data'),
     ...options.provisioner,
@@ -113,7 +114,7 @@ export function swarmFlags({ options, ports, trust }: Layout): string[] {
     ...['--dir', nodesDirectory(options.directory)],
     ...(isEncrypted(options) ? [] : ['--tls-mode', 'insecure']),
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
-    ...(options.nodeKeys ? ['--node-key'] : []),
+    ...(options.nodeKeys ? [] : ['--no-node-key']),
     ...(sharesCertificate ? ['--share-certificate'] : []),
     ...['--monitor-host', '127.0.0.1'],
     ...['--monitor-port', String(ports.swarmMonitor)],

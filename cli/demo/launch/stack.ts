@@ -58,9 +58,8 @@ export class Stack {
   /** Reserves ports, creates credentials and writes the configuration, without starting any service. */
   static async prepare(options: StackOptions): Promise<Stack> {
     mkdirSync(options.directory, { recursive: true });
-    const maxUses = options.nodeKeys ? options.nodes : undefined;
     const trust = needsTrust(options)
-      ? await makeTrust(join(options.directory, 'trust'), maxUses, options.credentials)
+      ? await makeTrust(join(options.directory, 'trust'), options.credentials)
       : undefined;
     const stack = new Stack({ options, ports: await freePorts(portNames), trust });
     stack.#write('discovery', discoveryConfig(stack.#layout));

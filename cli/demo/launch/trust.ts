@@ -34,6 +34,8 @@ export interface TrustOptions {
   readonly grantsAdmin?: boolean;
   /** The token's `chpd` claim. Default: true. */
   readonly provisioningByDefault?: boolean;
+  /** Makes the token a limited one, which needs node keys. */
+  readonly maxUses?: number;
   /** The token's own extensions. */
   readonly extensions?: Readonly<Record<string, unknown>>;
 }
@@ -41,14 +43,9 @@ export interface TrustOptions {
 /** Validity of the certificates and the token, which limits how long a stack can run. */
 const days = 30;
 
-/**
- * Creates the credentials, replacing existing ones except for the CA.
- *
- * @param maxUses makes the token a limited one
- */
+/** Creates the credentials, replacing existing ones except for the CA. */
 export async function makeTrust(
   folder: string,
-  maxUses?: number,
   { grantsAdmin = false, ...token }: TrustOptions = {},
 ): Promise<Trust> {
   const trust = {
@@ -73,10 +70,7 @@ export async function makeTrust(
   await write(trust.signingKey, seed.reveal());
   await write(trust.verificationKey, publicKey, false);
   await write(trust.secret, randomBytes(32).toString('base64url'));
-  await write(
-    trust.provisioningToken,
-    await mintToken(trust, maxUses === undefined ? token : { ...token, maxUses }),
-  );
+  await write(trust.provisioningToken, await mintToken(trust, token));
   return trust;
 }
 

@@ -25,7 +25,12 @@ export async function prepareSite({ fleet, set, nodes }: Rehearsal, directory: s
     tls: 'required',
     nodeKeys: true,
     // Like the tokens of `slipway user-data`, the token does not keep a configured node in provisioning mode.
-    credentials: { grantsAdmin: true, provisioningByDefault: false, extensions: fleet.extensions },
+    credentials: {
+      grantsAdmin: true,
+      provisioningByDefault: false,
+      extensions: fleet.extensions,
+      maxUses: nodes.length,
+    },
     env: { ...withoutSettings(process.env), TMPDIR: directory },
     discovery: { interval, max_reports_per_second: Math.max(500, nodes.length) },
     provisioner: {
@@ -84,7 +89,7 @@ export async function startNodes(stack: Stack, { fleet, nodes }: Rehearsal): Pro
   await writeFile(nodesFile, JSON.stringify(machines));
   await writeFile(factsFile, JSON.stringify(fleet.facts));
   await stack.addSwarm('mock-node', [
-    ...['--managed', '--node-key', '--call-home-keep-open', '--share-certificate'],
+    ...['--managed', '--call-home-keep-open', '--share-certificate'],
     ...['--nodes-file', nodesFile, '--facts-file', factsFile],
     ...['--discovery', `127.0.0.1:${stack.ports.nodes}`, '--jwt-file', stack.trust.provisioningToken],
     ...['--dir', stack.nodesDirectory],

@@ -30,7 +30,7 @@ import type { Spool, Spooled } from '../../files/spool.ts';
 import type { Terminal } from '../../terminal.ts';
 import { isOnKubernetes, layoutOf, siteFile } from '../layout.ts';
 import { connectionTo } from '../own-connection.ts';
-import { readSettings } from '../settings.ts';
+import { readEnrolment } from '../settings.ts';
 import { assertWithinLimits } from './limits.ts';
 import { storeOf } from './site-store.ts';
 import type { StoreExcerpt } from './store-excerpt.ts';
@@ -99,7 +99,7 @@ export async function readStore(
   const source = await fromAnySource(site, newSink, options, terminal, progress);
   const summary = parser.finish();
   // A provisioner also knows the setting if that is in its environment.
-  const closesEmptyStore = readSettings(site, 'provisioner').get('empty_store') === 'closed';
+  const closesEmptyStore = readEnrolment(site).empty_store === 'closed';
   const isNew = source.isNew ?? (closesEmptyStore && !summary.hasEnrolment);
   const lastEntryAt = lastEventAt ?? newestRecordAt;
   return { ...source, isNew, snapshot: spool.endPart(), summary, lastEntryAt, readSpace: excerpt.finish() };

@@ -62,7 +62,7 @@ export interface ConfirmationsOptions extends Pick<Runtime, 'clock' | 'events' |
 
 /** Returns the default confirmation timeout. A node that waits for the whole splay keeps at least half the usual time. */
 export function confirmTimeoutMs(intervalMs: number, restartSplayMs = 0): number {
-  const usualMs = Math.max(2 * intervalMs, 60_000);
+  const usualMs = Math.max(2 * intervalMs, 600_000);
   return Math.max(usualMs, restartSplayMs + usualMs / 2);
 }
 

@@ -43,11 +43,8 @@ export const certificatesFields = z
     ca_key: secretPath().optional().describe("The file with the node CA's private key."),
     ssh_ca_key: secretPath().optional().describe('The file with the ed25519 private key of the SSH host CA.'),
     require_server_auth: flag()
-      .default(false)
-      .describe(
-        'Reject a node CA whose extended key usage allows only client certificates. `slipway init` ' +
-          'turns it on.',
-      ),
+      .default(true)
+      .describe('Reject a node CA whose extended key usage allows only client certificates.'),
     vault: vault.prefault({}),
   })
   .superRefine(({ ca_cert, ca_key, vault: { url, role, token_file } }, context) => {

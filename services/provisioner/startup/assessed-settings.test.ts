@@ -3,8 +3,18 @@ import { type ProvisionerConfig, provisionerSchema } from '../config.ts';
 import { assessedSettings, settingEffects } from './assessed-settings.ts';
 import type { Trust } from './trust.ts';
 
-const minimal = { tls: { mode: 'insecure' }, discovery: ['d:1'], profiles: '/profiles.yaml' };
-const defaults: ProvisionerConfig = { ...provisionerSchema.parse(minimal), tokens: [] };
+const minimal = {
+  tls: { mode: 'insecure' },
+  discovery: ['d:1'],
+  profiles: '/profiles.yaml',
+  features: { jwt: false },
+};
+const defaults: ProvisionerConfig = {
+  ...provisionerSchema.parse(minimal),
+  node_keys: 'off',
+  empty_store: 'open',
+  tokens: [],
+};
 
 function assessed(changes: object, trust: object = {}): string {
   return JSON.stringify(assessedSettings({ ...defaults, ...changes }, trust as Trust));

@@ -20,7 +20,6 @@ import { LocalOwnershipStore } from '../state/store/local/ownership.ts';
 import { PauseFile } from '../state/store/local/pause-file.ts';
 import { PauseMemo } from '../state/store/local/pause-memo.ts';
 import { openRecordJournal } from '../state/store/local/record-journal.ts';
-import { markAsRun } from '../state/store/local/run-marker.ts';
 import { storeIdConverter } from '../state/store/local/timestamped-store-ids.ts';
 import { WebhookFile } from '../state/store/local/webhook-file.ts';
 import type { NodeRecordStore } from '../state/store/node-record-store.ts';
@@ -56,7 +55,7 @@ export interface StoreContext extends Pick<Runtime, 'clock' | 'log'> {
 }
 
 type StoreConfig = Pick<ProvisionerConfig, 'data_dir' | 'site' | 'events' | 'member'> &
-  Partial<Pick<ProvisionerConfig, 'node_keys' | 'pendingRestore' | 'siteDirectory'>>;
+  Partial<Pick<ProvisionerConfig, 'node_keys' | 'pendingRestore'>>;
 
 /** @throws StartError if the storage is in use by another process, or cannot be opened */
 export async function openStores(config: StoreConfig, context: StoreContext): Promise<Stores> {
@@ -70,11 +69,7 @@ export async function openStores(config: StoreConfig, context: StoreContext): Pr
       progress,
     ));
   if (restored) context.log.warn({ event: 'store_restored', ...restored }, 'loaded the store from a backup');
-  const stores = await (member === undefined
-    ? openEmbedded(config, context)
-    : openShared(config, member, context));
-  if (config.siteDirectory !== undefined) await markAsRun(config.siteDirectory);
-  return stores;
+  return await (member === undefined ? openEmbedded(config, context) : openShared(config, member, context));
 }
 
 async function openEmbedded(config: StoreConfig, context: StoreContext): Promise<Stores> {

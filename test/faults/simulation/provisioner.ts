@@ -51,6 +51,7 @@ export const defaultSettings = provisionerSchema.parse({
   discovery: 'discovery:7412',
   helper: 'helper',
   tls: { mode: 'insecure' },
+  jwt_verify_cert: '/site.public',
   upgrades_repository: 'https://releases.example.net/',
   // The default depends on the number of cores, which would make results differ between machines.
   helper_concurrency: 8,

@@ -370,6 +370,7 @@ export class Simulation {
       tokens: [this.#site.secret],
       features: { ...defaultSettings.features, jwt: true, ed25519: true, ...features },
       node_keys: nodeKeys ? 'required' : 'off',
+      empty_store: 'open',
       ...settings,
     };
   }

@@ -55,7 +55,7 @@ const stackSettings = [
 
 /** Returns the flags that make mock nodes behave like the agents of a new site. */
 export function agentFlags(route: NodeRoute = 'call-home'): string[] {
-  return ['--node-key', ...routeFlags[route]];
+  return [...routeFlags[route]];
 }
 
 /** Takes the settings from the templates of `slipway init`, so that the tests follow any change to them. */
@@ -75,6 +75,7 @@ export async function prepareInitStack(options: InitStackOptions): Promise<Stack
     helper: String(helper),
     ...options,
     tls: 'required',
+    nodeKeys: true,
     discovery: { ...settingsOf(discoveryYaml(network)), ...options.discovery },
     provisioner: { ...provisioner, ...generousTimeouts, ...options.provisioner },
     swarm: [...agentFlags(route), ...(options.swarm ?? [])],

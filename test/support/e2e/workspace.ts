@@ -47,7 +47,7 @@ export function sharedStack(options: Omit<InitStackOptions, 'directory'>): () =>
   return () => stack;
 }
 
-/** Prepares a stack with the services' own defaults: dialled nodes without node keys, and a helper. TLS is optional. */
+/** Prepares a stack with dialled nodes without node keys, and a helper. TLS is optional. */
 export function prepareKeylessStack(options: Omit<StackOptions, 'directory'>): Promise<Stack> {
   const provisioner = { ...generousTimeouts, ...options.provisioner };
   return forThisTest((directory) => Stack.prepare({ directory, ...options, provisioner }));

@@ -31,14 +31,14 @@ export interface AcceptedCsr {
  * Validates the request's structure, key and signature, then its names.
  *
  * @param identity the required common name
- * @param allowedNames patterns for the alternative names besides the identity; undefined allows any
+ * @param allowedNames patterns for the alternative names besides the identity
  * @throws CsrError with reason CSR_DENIED if a name is on the deny list or is not allowed, otherwise CSR_INVALID
  */
 export function checkCsr(
   csrPem: string,
   identity: string,
   denyList: DenyList,
-  allowedNames?: readonly string[],
+  allowedNames: readonly string[] = [],
 ): AcceptedCsr {
   const size = Buffer.byteLength(csrPem);
   if (size > maxCsrBytes)
@@ -49,7 +49,7 @@ export function checkCsr(
   checkCommonName(request.subject, identity);
   const dnsNames = asMalformed(() => checkExtensions(request.attributes));
   for (const name of [identity, ...dnsNames]) checkDenied(name, denyList);
-  if (allowedNames !== undefined) for (const name of dnsNames) checkAllowed(name, identity, allowedNames);
+  for (const name of dnsNames) checkAllowed(name, identity, allowedNames);
   return {
     key: requestKey.description,
     publicKeyPem: requestKey.key.export({ type: 'spki', format: 'pem' }).toString(),

@@ -290,6 +290,13 @@ export async function findBoundName(store: KeyedStore): Promise<string | undefin
   return undefined;
 }
 
+/** Returns true if any name has been bound to a key, also one that is now retired. @throws the store's error */
+export async function hasNodeKeyBinding(store: KeyedStore): Promise<boolean> {
+  for await (const { value } of storedBindings(store).entries())
+    if (value?.retired === undefined || value.nodeKey !== undefined) return true;
+  return false;
+}
+
 function toBinding({ value }: KeyedEntry): Binding {
   return bindingSchema.safeParse(value).success ? (value as Binding) : unreadable;
 }

@@ -5,9 +5,13 @@ import { join } from 'node:path';
 
 export const runMarkerFile = 'has-run.txt';
 
-const text = 'This site has run. If its store is missing, commands treat it as lost, and not as new.\n';
+const text =
+  'This site has run. If its store is missing, it counts as lost, and not as new. Keep this file.\n';
 
-/** Never rejects: the file may exist, and a directory that the provisioner cannot write has no store of its own. */
-export async function markAsRun(siteDirectory: string): Promise<void> {
-  await writeFile(join(siteDirectory, runMarkerFile), text, { flag: 'wx' }).catch(() => {});
+/** Returns true if this call has created the file. Never rejects, because the directory may be read-only. */
+export async function markAsRun(siteDirectory: string): Promise<boolean> {
+  return await writeFile(join(siteDirectory, runMarkerFile), text, { flag: 'wx', flush: true }).then(
+    () => true,
+    () => false,
+  );
 }

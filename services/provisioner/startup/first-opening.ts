@@ -1,0 +1,26 @@
+// Opens enrolment at start if a store that has never been opened cannot be the replacement of a lost one.
+//
+// That is known in two cases. The site has never run: its store is in its directory, and this start has created
+// has-run.txt there. Or the store has confirmed nodes without binding any, which it did while node keys or
+// `empty_store` were off. A closed store cannot reach that state, because it configures only approved nodes, and an
+// approval is a binding. Every other store waits for "slipway identity open".
+
+import type { ProvisionerConfig } from '../config.ts';
+import { hasNodeKeyBinding } from '../identity/bindings/bindings.ts';
+import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.ts';
+import { markAsRun } from '../state/store/local/run-marker.ts';
+import type { Stores } from './open-stores.ts';
+
+/** @throws the store's error */
+export async function openUnlessLost(
+  { siteDirectory, member }: Pick<ProvisionerConfig, 'siteDirectory' | 'member'>,
+  { keyed, records }: Pick<Stores, 'keyed' | 'records'>,
+  enrolment: Pick<EnrolmentSwitch, 'isUnopened' | 'open'>,
+): Promise<void> {
+  const isFirstRun = siteDirectory !== undefined && (await markAsRun(siteDirectory));
+  if (!(await enrolment.isUnopened()) || (await hasNodeKeyBinding(keyed))) return;
+  // A member's directory says nothing about the cluster's database.
+  const isNewSite = isFirstRun && member === undefined;
+  const counts = await records.count({ states: ['CONFIRMED', 'AWAITING_CONFIRMATION'] });
+  if (isNewSite || counts.length > 0) await enrolment.open();
+}
