@@ -18,6 +18,7 @@ import { isWithin } from '../../shared/model/file-rules.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
 import { UsageError } from '../command-error.ts';
 import { parseAccessFile } from '../connection/access-file.ts';
+import { type FileChecks, fileChecksOf, type NamedEntry, namedEntriesOf } from './file-checks.ts';
 import { sitePaths } from './file-table.ts';
 import { enclosingSite, hostPathOf, isSite, siteFile } from './layout.ts';
 import { PrivateFiles } from './private-files.ts';
@@ -31,7 +32,7 @@ export interface Checkout {
 }
 
 /** A file that the loader has asked for, or a directory that it has listed. */
-export interface RequestedFile {
+export interface RequestedFile extends FileChecks {
   /** As in Checkout. */
   readonly directory: string;
   /** Relative to the directory. */
@@ -39,8 +40,6 @@ export interface RequestedFile {
   readonly kind: FileKind | 'directory';
   /** Undefined if it could not be read. */
   readonly content: Buffer | undefined;
-  /** The directory source in which the loader has found the file, if any. */
-  readonly foundIn?: string | undefined;
 }
 
 export interface CheckoutOptions {
@@ -67,14 +66,16 @@ export async function readCheckout(
   const guard = new FileGuard(directory, detectsCopiedKeys);
   const contents = new Map<string, Buffer>();
   if (profilesContent !== undefined) contents.set(basename(file), profilesContent);
-  const roots = new Map<string, string>();
+  let entries: readonly NamedEntry[] = [];
+  const report = (each: string, kind: RequestedFile['kind']) => {
+    const name = relative(directory, each);
+    onRead?.({ directory, name, kind, content: contents.get(name), ...fileChecksOf(each, entries) });
+  };
   const list: DirectoryLister = async (each, scope) => {
     // The guard refuses to read it, and the walk must not leave the checkout either.
     if (each === scope.root && !isWithin(await realpath(each).catch(() => each), directory)) return undefined;
     const names = await listOnDisk(each, scope);
-    if (names !== undefined)
-      onRead?.({ directory, name: relative(directory, each), kind: 'directory', content: undefined });
-    else if (each !== scope.root) roots.set(each, scope.root);
+    if (names !== undefined) report(each, 'directory');
     return names;
   };
   const read = async (each: string, limit: number, kind: FileKind) => {
@@ -84,13 +85,18 @@ export async function readCheckout(
       contents.set(name, content);
       return content;
     } finally {
-      onRead?.({ directory, name, kind, content: contents.get(name), foundIn: roots.get(each) });
+      report(each, kind);
     }
   };
   const site = enclosingSite(directory);
   const onHost = (each: string) => (site === undefined ? each : hostPathOf(site, each));
   const files = new PublishableFiles(join(directory, basename(file)), read, onHost, list);
-  const { set } = await loadProfiles(files, undefined, { secrets: 'MASK' });
+  const { set } = await loadProfiles(files, undefined, {
+    secrets: 'MASK',
+    onParsed: (settings) => {
+      entries = namedEntriesOf(settings, (name) => files.pathOf(name));
+    },
+  });
   // Half of an edit can be valid.
   if (await files.hasChanged())
     throw new UsageError('the files changed while they were read; run the command again');

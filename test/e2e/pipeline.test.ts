@@ -92,30 +92,13 @@ test('a pull request is checked, rehearsed and compared in a shallow clone', {
   );
 });
 
-test.each([
-  ['a conflict', '<<<<<<< HEAD\none\n=======\ntwo\n>>>>>>> topic\n', 1],
-  ['a conflict with CRLF', '<<<<<<< HEAD\r\none\r\n=======\r\ntwo\r\n>>>>>>> topic\r\n', 1],
-  ['only the first marker', '<<<<<<< HEAD\none\n', 1],
-  ["only diff3's marker", 'one\n||||||| 3f2a9c1\nbase\n', 1],
-  ['only the last marker', 'two\n>>>>>>> topic\n', 1],
-  ['headings', 'Secrets\n=======\n\nDetails\r\n=======\r\n\nServers\n>>>>>>> \n', 0],
-  ['a banner', '>>>>>>>>>> Production <<<<<<<<<<\n', 0],
-  ['odd whitespace', 'space \r\n \ttab\n\n', 0],
-])("the job's git commands, given %s", async (_, motd, code) => {
-  const origin = Repository.create(filesFor('/etc/app'));
-  origin.git('checkout', '-b', 'change');
-  origin.commit({ motd });
-  const script = pullRequestJob.replaceAll(/^slipway .*$/gm, '');
-  expect(await runJob(script, origin.clone('--branch', 'change'))).toMatchObject({ code });
-});
-
 test('a pull request passes in a full clone, and fails for conflict markers or a lost profile', {
   timeout: 200_000,
   tags: 'extended',
 }, async () => {
   expect(await pullRequest({ motd: 'two\n' }, [])).toEqual(ended(0, '2 nodes changed, 1 unchanged'));
   const conflict = { motd: '<<<<<<< a\none\n=======\ntwo\n>>>>>>> b\n' };
-  expect(await pullRequest(conflict, [])).toEqual(ended(1, 'motd:1:<<<<<<< a'));
+  expect(await pullRequest(conflict, [])).toEqual(ended(2, 'motd has the markers of a merge conflict'));
   const misspelt = { 'nodes.csv': rows.replace(',web', ',wbe') };
   expect(await pullRequest(misspelt, [])).toEqual(ended(1, 'web-1.example.net: no profile matches'));
 });

@@ -140,14 +140,6 @@ describe('apply --yes', () => {
     expect(await site.apply(repository)).toMatchObject(published);
   });
 
-  it('needs --allow-older if git cannot read the clone, also while the site has no commit', async () => {
-    const argv = [twoCommits().repository.directory, '--yes'];
-    const withoutGit = { ...gitEnv, PATH: '/nonexistent' };
-    const { run } = siteWith(['']);
-    expect(await run(argv, undefined, withoutGit)).toMatchObject({ code: 1, writes: [] });
-    expect(await run([...argv, '--allow-older'], undefined, withoutGit)).toMatchObject(published);
-  });
-
   it('looks past a revision without a commit, and past an undone one', async () => {
     const { repository, first, second } = twoCommits();
     repository.git('checkout', first);

@@ -100,10 +100,7 @@ export function commitWarning(
         'run "git fetch --unshallow"',
       );
     case 'NO_COMMIT':
-      return withRemedy(
-        `the files cannot be compared with ${site}, and may be older`,
-        'apply from a clone that git can read',
-      );
+      return withRemedy(`the files cannot be compared with ${site}, and may be older`, 'apply from a clone');
   }
 }
 

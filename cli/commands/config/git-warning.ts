@@ -8,8 +8,7 @@ import { secretsIn } from '../../../shared/config/exposed-secrets.ts';
 import { settingsOf } from '../../../shared/config/schema.ts';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { isWithin } from '../../../shared/model/file-rules.ts';
-import { isInRepository } from '../../site/git/checked-checkout.ts';
-import { Git, GitError } from '../../site/git/run.ts';
+import { Git, GitError, repositoryAround } from '../../site/git/run.ts';
 import { findProfileFiles } from '../../site/profile-files.ts';
 import { listSettingPaths, settingsSchemas } from '../../site/settings.ts';
 import type { CheckedService, CheckResult } from './check.ts';
@@ -38,13 +37,12 @@ export async function findGitWarnings(
   for (const { setting, path } of await findSecretPlaces(service, checked, env)) {
     // Git stages a link's target under its own name.
     const real = ignoreErrors(() => realpathSync(path));
-    if (real === undefined || !isInRepository(real)) continue;
+    if (real === undefined || repositoryAround(real, env) === undefined) continue;
     try {
       const state = gitStateOf(real, env);
       if (state !== undefined) warnings.add(`${setting}: ${real} contains a secret, and ${advice[state]}`);
     } catch (error) {
       if (!(error instanceof GitError)) throw error;
-      if (error.reason === 'NO_REPOSITORY') continue;
       warnings.add(`could not check whether git would commit a secret: ${error.message}`);
     }
   }

@@ -1,11 +1,13 @@
 import { chmodSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { loadBundle } from '../../../services/provisioner/offline/profiles.ts';
 import { slipway } from '../../../test/support/fakes/fake-terminal.ts';
 import { gitEnv, Repository } from '../../../test/support/git-repository.ts';
 import { oneProfile } from '../../../test/support/profiles.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { readCheckedCheckout } from './checked-checkout.ts';
+import { hasConflictMarkers } from './conflict-markers.ts';
 
 const pointer = `version https://git-lfs.github.com/spec/v1\noid sha256:${'a'.repeat(64)}\nsize 200000\n`;
 const withoutGit = { ...gitEnv, PATH: '/nonexistent' };
@@ -18,7 +20,7 @@ function siteWith(name: string, content: string, others: Record<string, string> 
   return Repository.create({ 'profiles.yaml': profilesWith(name), [name]: content, ...others });
 }
 
-function read({ directory }: Repository, env = gitEnv) {
+function read({ directory }: Repository, env: NodeJS.ProcessEnv = gitEnv) {
   return readCheckedCheckout(directory, env);
 }
 
@@ -221,14 +223,6 @@ describe('the check refuses', () => {
 });
 
 describe('the check warns', () => {
-  it('about committed conflict markers', async () => {
-    const site = siteWith('f', '<<<<<<< a\n=======\n>>>>>>> b\n');
-    expect(await read(site)).toMatchObject({
-      commit: site.head,
-      warnings: ['f has the markers of a merge conflict; resolve it'],
-    });
-  });
-
   it('about a source whose line endings depend on the clone', async () => {
     const site = siteWith('run', '#!/bin/sh\n');
     const clone = () => site.clone('-c', 'core.autocrlf=true');
@@ -242,16 +236,69 @@ describe('the check warns', () => {
     await expectClean(clone());
     await expectClean(siteWith('run.bat', 'echo\r\n').clone('-c', 'core.autocrlf=true'));
   });
+});
+
+describe('a repository that git cannot read', () => {
+  const unreadable = 'cannot check the files against the repository';
 
   it.each([
     ['git is not installed', withoutGit],
     ['safe.directory', { ...gitEnv, GIT_TEST_ASSUME_DIFFERENT_OWNER: '1' }],
-  ])('with "%s" only in a repository', async (text, env) => {
+  ])('is refused with "%s", unlike a plain directory', async (text, env) => {
     const site = siteWith('f', 'one');
-    expect(await read(site, env)).toMatchObject({ commit: '', warnings: [expect.stringContaining(text)] });
+    await expect(read(site, env)).rejects.toThrow(text);
     rmSync(site.path('.git'), { recursive: true });
     expect(await read(site, env)).toMatchObject({ commit: '', warnings: [] });
   });
+
+  it.each([
+    ['HEAD', 'damaged'],
+    ['index', 'damaged'],
+    ['config', '[damaged'],
+    ['refs/heads/main', 'damaged'],
+    ['refs/heads/main', 'a'.repeat(40)],
+  ])('is refused if its %s is "%s", also inside another', async (name, content) => {
+    const site = siteWith('f', 'one');
+    site.write({ [`.git/${name}`]: content });
+    await expect(read(site)).rejects.toThrow(unreadable);
+    const outer = Repository.create({});
+    renameSync(site.directory, outer.path('site'));
+    await expect(read(new Repository(outer.path('site')))).rejects.toThrow(unreadable);
+  });
+});
+
+describe('conflict markers', () => {
+  const conflict = '<<<<<<< HEAD\none\n=======\ntwo\n>>>>>>> topic\n';
+
+  it.each([
+    ['a conflict', conflict, true],
+    ['a conflict with CRLF', conflict.replaceAll('\n', '\r\n'), true],
+    ['a conflict in UTF-16', Buffer.from(`\ufeff${conflict}`, 'utf16le'), true],
+    ['longer markers', '<<<<<<<<< a\n=========\n>>>>>>>>> b\n', true],
+    ['only the first marker', '<<<<<<< HEAD\none\n', true],
+    ["only diff3's marker", 'one\n||||||| 3f2a9c1\nbase\n', true],
+    ['only the last marker', 'two\n>>>>>>> topic\n', true],
+    ['headings', 'Secrets\n=======\n\nDetails\r\n=======\r\n\nServers\n>>>>>>> \n', false],
+    ['a banner', '>>>>>>>>>> Production <<<<<<<<<<\n', false],
+    ['a binary file', `\0\n${conflict}`, false],
+  ])('in %s', (_, content, isFound) => {
+    expect(hasConflictMarkers(Buffer.from(content))).toBe(isFound);
+  });
+
+  it.each(['source', 'template'])(
+    'are refused in a %s unless its entry opts out, also outside git',
+    async (kind) => {
+      const site = Repository.create({ 'app/a': conflict, 'app/b': conflict });
+      const entries = `{ path: app, ${kind}: app }, { path: app/a, ${kind}: app/a, allow_conflict_markers: true }`;
+      site.commit({ 'profiles.yaml': oneProfile(`files: [${entries}]`) });
+      const onlyB = { problems: [{ message: expect.stringMatching(/^app\/b has the markers/) }] };
+      await expect(read(site)).rejects.toMatchObject(onlyB);
+      rmSync(site.path('.git'), { recursive: true });
+      await expect(read(site)).rejects.toMatchObject(onlyB);
+      site.write({ 'app/b': 'resolved' });
+      expect(await read(site)).toMatchObject({ warnings: [] });
+    },
+  );
 });
 
 it('makes apply and profiles check --publish fail without a connection, but not --strict for a warning', async () => {
@@ -262,6 +309,16 @@ it('makes apply and profiles check --publish fail without a connection, but not 
     refusal,
   );
   expect(await run('profiles', 'check', file, '--publish')).toMatchObject(refusal);
+  const flags = ['--yes', '--allow-older', '--insecure', '--provisioner', '127.0.0.1:1'];
+  expect(
+    await slipway(['apply', siteWith('f', 'one').directory, ...flags], { env: withoutGit }),
+  ).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('git is not installed'),
+  });
+  expect((await run('apply', join(file, '../missing/profiles.yaml'), ...flags)).err).toContain(
+    'does not exist',
+  );
   const converted = siteWith('f', 'one\n').clone('-c', 'core.autocrlf=true').path('profiles.yaml');
   expect(await run('profiles', 'check', converted, '--publish', '--strict')).toMatchObject({
     code: 0,
@@ -293,15 +350,97 @@ describe('a directory source', () => {
     await expectClean(site);
   });
 
-  it('cannot have an ignored file, unless git ignores all its files', async () => {
+  const withEntries = (...entries: string[]) => ({
+    'profiles.yaml': oneProfile(`files: [${entries.map((each, index) => `{ path: out${index}, ${each} }`)}]`),
+  });
+
+  it('cannot have an ignored file, whatever else it has', async () => {
     const site = siteWithDirectory();
-    site.write({ 'app/inner/db.env': 'password' });
-    await expect(read(site)).rejects.toThrow('app/inner/db.env is ignored by git');
-    site.git('add', '--force', 'app/inner/db.env');
+    site.write({ 'app/empty/db.env': 'password' });
+    for (const entries of [
+      ['source: app'],
+      ['template: app/empty'],
+      ['source: app/empty/db.env', 'source: app'],
+    ]) {
+      site.write(withEntries(...entries));
+      await expect(read(site)).rejects.toThrow('app/empty/db.env is ignored by git');
+    }
+    site.git('add', '--force', 'app/empty/db.env');
     site.commit();
     await expectClean(site);
-    site.commit({ 'profiles.yaml': profilesWith('built'), 'built/a': 'a' });
+  });
+
+  it('has ignored files only below the entries that allow them', async () => {
+    const site = siteWithDirectory();
+    site.write({ 'built/a': 'a', 'app/inner/out.env': 'out' });
+    const allowed = (name: string) => `source: ${name}, allow_ignored: true`;
+    const refuses = async (name: string, ...entries: string[]) => {
+      site.write(withEntries(...entries));
+      await expect(read(site)).rejects.toThrow(`${name} is ignored by git`);
+    };
+    await refuses('built/a', 'source: built', allowed('app'));
+    await refuses('built/a', 'source: built', allowed('built'));
+    await refuses('app/inner/out.env', 'source: app/inner', allowed('app'));
+    site.commit(withEntries(allowed('built'), 'source: built/a', 'source: app', allowed('./app/inner/')));
+    const { bundle, set } = await read(site);
+    expect(bundle.files.map(({ path }) => path)).toEqual(
+      expect.arrayContaining(['built/a', 'app/inner/out.env']),
+    );
+    expect((await loadBundle(bundle)).set.revision).toBe(set.revision);
+    site.commit(withEntries('source: built/a'));
     expect(await isDirty(site)).toBe(true);
+  });
+
+  it.each([
+    ['app/link', '../db.env', 'db.env'],
+    ['app/link', '../built', 'built/a'],
+    ['app/link.env', 'a', 'app/link.env'],
+    ['app/link.env', 'inner', 'app/link.env'],
+  ])('cannot have a link %s to %s if git ignores either', async (link, target, ignored) => {
+    const site = siteWithDirectory();
+    site.write({ 'db.env': 'password', 'built/a': 'a' });
+    symlinkSync(target, site.path(link));
+    await expect(read(site)).rejects.toThrow(`${ignored} is ignored by git`);
+  });
+
+  it("follows a submodule's ignore files, and needs its repository for that", async () => {
+    const site = siteWithDirectory();
+    site.addSubmodule('app/common', Repository.create({ 'c.env': 'c', '.gitignore': 'local' }));
+    await expectClean(site);
+    site.write({ 'app/common/local': 'password' });
+    await expect(read(site)).rejects.toThrow('app/common/local is ignored by git');
+    rmSync(site.path('app/common/.git'));
+    await expect(read(site)).rejects.toThrow('app/common is a submodule that is not checked out');
+  });
+
+  it.each([
+    ['app/clone.env', 'f'],
+    ['app/more.env/clone', 'f'],
+    ['app/inner', 'db.env'],
+  ])('cannot hide an ignored file in the repository %s', async (root, name) => {
+    const site = siteWithDirectory();
+    site.write({ [`${root}/${name}`]: 'password' });
+    site.git('init', root);
+    await expect(read(site)).rejects.toThrow(`${root}/${name} is ignored by git`);
+  });
+
+  it("follows the global ignore file, and under sudo also the caller's", async () => {
+    const site = siteWithDirectory();
+    const home = new Repository(temporaryDirectory());
+    home.write({ '.config/git/ignore': 'one', own: 'two' });
+    site.write({ 'app/one': '1', 'app/two': '2' });
+    const env = { ...gitEnv, [process.geteuid?.() === 0 ? 'SUDO_HOME' : 'HOME']: home.directory };
+    await expect(read(site, { ...gitEnv, HOME: home.directory })).rejects.toThrow('app/one is ignored');
+    await expect(read(site, env)).rejects.toThrow('app/one is ignored');
+    home.write({ '.gitconfig': '[core]\nexcludesFile = ~/own' });
+    await expect(read(site, { ...env, GIT_CONFIG_GLOBAL: undefined })).rejects.toThrow('app/two is ignored');
+  });
+
+  it('is refused if git skips an ignore file', async () => {
+    const site = siteWithDirectory();
+    site.write({ 'app/local': 'password', patterns: 'local' });
+    symlinkSync('../patterns', site.path('app/.gitignore'));
+    await expect(read(site)).rejects.toThrow('app/.gitignore');
   });
 
   it('cannot be checked out in part', async () => {

@@ -1,17 +1,17 @@
-// Reads the files of a revision, refuses those that git has left unfinished, and finds their commit.
+// Reads the files of a revision, refuses those that git ignores or has left unfinished, and finds their commit.
 
-import { existsSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { join, relative } from 'node:path';
 import { ConfigError } from '../../../shared/config-error.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { type Checkout, type RequestedFile, readCheckout } from '../checkout.ts';
+import { hasConflictMarkers } from './conflict-markers.ts';
 import { lfsDigestOf } from './lfs.ts';
 import { followLinks } from './links.ts';
-import { Git, GitError } from './run.ts';
+import { Git, GitError, repositoryAround } from './run.ts';
 import { type Finding, inspectWorkTree, type WorkFile } from './work-tree.ts';
 
 export interface CheckedCheckout extends Checkout {
-  /** HEAD's hash, with `-dirty` if a file differs from it or is not tracked. Empty if git names no commit. */
+  /** HEAD's hash, with `-dirty` if a file differs from it or is not tracked. Empty outside a repository, and before its first commit. */
   readonly commit: string;
   /** True if a warning means that the files can be older than the site's, whatever the commit is. */
   readonly mayBeStale: boolean;
@@ -22,7 +22,7 @@ export interface CheckedCheckout extends Checkout {
 interface GitState {
   readonly head: string | undefined;
   readonly findings: readonly Finding[];
-  /** Why git cannot read the repository, if there is one. */
+  /** Why git cannot read the repository, and what to do. */
   readonly failure?: string;
 }
 
@@ -39,7 +39,7 @@ export async function readCheckedCheckout(path: string, env: NodeJS.ProcessEnv):
   const checkout = await readCheckout(path, { onRead: (file) => requested.push(file) }).catch(
     (error: unknown) => {
       // A conflict or a missing submodule is the cause of the error that the loader reports.
-      if (error instanceof ConfigError && requested[0])
+      if (error instanceof ConfigError && requested[0]?.content)
         check(new Git(requested[0].directory, env), requested);
       throw error;
     },
@@ -52,82 +52,66 @@ function check(git: Git, requested: readonly RequestedFile[]): Omit<CheckedCheck
   const { directory } = git;
   const files = requested.flatMap(workFilesOf);
   const { head, findings, failure } = readGitState(git, files);
-  const unfinished = files.flatMap(({ path, content }): Finding[] => {
-    const finding = content && contentFinding(content, failure !== undefined);
-    return finding === undefined ? [] : [{ ...finding, path: join(directory, path) }];
+  const unfinished = files.flatMap((file): Finding[] => {
+    const message = contentProblem(file);
+    return message === undefined ? [] : [{ path: join(directory, file.path), level: 'REFUSAL', message }];
   });
-  const refusals = linesOf([...unfinished, ...findings], 'REFUSAL', directory);
+  const refusals = linesOf([...findings, ...unfinished], 'REFUSAL', directory);
+  if (failure !== undefined) refusals.unshift(failure);
   if (refusals.length > 0) {
     const problems = refusals.map((line) => ({ path: '', message: printable(line) }));
     throw new ConfigError(`the checkout ${printable(directory)}`, problems);
   }
-  if (failure !== undefined)
-    return {
-      commit: '',
-      mayBeStale: true,
-      warnings: [`cannot compare the files with their repository or find their commit: ${failure}`],
-    };
   const stale = linesOf(findings, 'STALE', directory);
   const suffix = findings.some(({ level }) => level === 'DIRTY') ? '-dirty' : '';
   return {
     commit: head === undefined ? '' : head + suffix,
     mayBeStale: stale.length > 0,
-    warnings: [...stale, ...linesOf([...unfinished, ...findings], 'WARNING', directory)],
+    warnings: [...stale, ...linesOf(findings, 'WARNING', directory)],
   };
 }
 
-function workFilesOf({ directory, name, kind, content, foundIn }: RequestedFile): WorkFile[] {
+function workFilesOf({ directory, name: path, kind, ...rest }: RequestedFile): WorkFile[] {
   if (kind !== 'directory')
-    return followLinks(directory, {
-      path: name,
-      content,
-      kind: kind === 'source' ? 'SOURCE' : 'TEXT',
-      foundIn,
-    });
-  return followLinks(directory, { path: name, content, kind: 'DIRECTORY' }).map((file) =>
+    return followLinks(directory, { ...rest, path, kind: kind === 'source' ? 'SOURCE' : 'TEXT' });
+  return followLinks(directory, { ...rest, path, kind: 'DIRECTORY' }).map((file) =>
     file.kind === 'DIRECTORY' ? { ...file, path: `${file.path}/` } : file,
   );
 }
 
 function readGitState(git: Git, files: readonly WorkFile[]): GitState {
   const none = { head: undefined, findings: [] };
-  if (!isInRepository(git.directory)) return none;
+  const top = repositoryAround(git.directory, git.env);
+  if (top === undefined) return none;
   try {
-    const head = git.findCommit('HEAD');
+    const head = git.findHead();
     return { head, findings: inspectWorkTree(git, head, files) };
   } catch (error) {
     if (!(error instanceof GitError)) throw error;
-    return error.reason === 'NO_REPOSITORY' ? none : { ...none, failure: error.message };
+    return { ...none, failure: describeFailure(top, error, git.env) };
   }
 }
 
-/** Needs no git, so that a plain directory gets no warning on a machine without it. */
-export function isInRepository(directory: string): boolean {
-  const parent = dirname(directory);
-  return existsSync(join(directory, '.git')) || (parent !== directory && isInRepository(parent));
+function describeFailure(top: string, { message }: GitError, env: NodeJS.ProcessEnv): string {
+  const problem = `cannot check the files against the repository ${top}. Make "git status" work there for this user without a warning, or use a new clone`;
+  const mounts = env._SLIPWAY_MOUNTS?.replaceAll(':', ', ');
+  const inContainer =
+    mounts === undefined
+      ? ''
+      : `. The slipway script's container sees only ${mounts}, so the clone, and the main one of a linked work tree, must be there`;
+  return `${problem}${inContainer}. The cause: ${message}`;
 }
 
-/**
- * Finds the problems that an archive of a repository has too.
- *
- * @param lacksIndex true if git cannot list the unmerged files of the repository
- */
-function contentFinding(content: Buffer, lacksIndex: boolean): Omit<Finding, 'path'> | undefined {
-  const refusal = (message: string) => ({ level: 'REFUSAL', message }) as const;
+/** Finds the problems that an archive of a repository has too. */
+function contentProblem({ content, allowsConflictMarkers }: WorkFile): string | undefined {
+  if (content === undefined) return undefined;
   if (lfsDigestOf(content) !== undefined)
-    return refusal(
-      'is a Git LFS pointer instead of its content; install git-lfs, and run "git lfs install --local" and "git lfs pull" in its repository',
-    );
+    return 'is a Git LFS pointer instead of its content; install git-lfs, and run "git lfs install --local" and "git lfs pull" in its repository';
   if (content.toString('latin1', 0, gitCryptHeader.length) === gitCryptHeader)
-    return refusal('is still encrypted by git-crypt; run "git-crypt unlock"');
-  if (!content.includes('<<<<<<< ')) return undefined;
-  const text = content.toString('latin1');
-  if (![/^<{7} /m, /^={7}\r?$/m, /^>{7} /m].every((marker) => marker.test(text))) return undefined;
-  // A file that git considers resolved can have such lines on purpose.
-  return {
-    level: lacksIndex ? 'REFUSAL' : 'WARNING',
-    message: 'has the markers of a merge conflict; resolve it',
-  };
+    return 'is still encrypted by git-crypt; run "git-crypt unlock"';
+  if (!allowsConflictMarkers && hasConflictMarkers(content))
+    return 'has the markers of a merge conflict; resolve it. If a file for the nodes needs such lines, give its entry "allow_conflict_markers: true"';
+  return undefined;
 }
 
 /** Returns a line for the first finding of each path. */

@@ -20,7 +20,7 @@ export function followLinks(directory: string, file: WorkFile): WorkFile[] {
     const stats = ignoreErrors(() => lstatSync(path));
     if (stats?.isSymbolicLink()) {
       const target = readlinkSync(path);
-      found.push({ path, content: Buffer.from(target), kind: 'LINK' });
+      found.push({ ...file, path, content: Buffer.from(target), kind: 'LINK' });
       parts.unshift(...target.split('/'));
       path = target.startsWith('/') ? '/' : dirname(path);
     } else if (stats?.isFile() && parts.length > 0 && stats.size <= maxTargetBytes) {

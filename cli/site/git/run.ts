@@ -1,8 +1,9 @@
 // Runs git in a directory, without a prompt and without the network.
 
 import { spawnSync } from 'node:child_process';
-import { dirname } from 'node:path';
-import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { lstatSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.ts';
 import { clip } from '../../../shared/text.ts';
 
 /** One call of git by a command such as `profiles diff`. @limit profiles The command fails. */
@@ -16,6 +17,7 @@ const variables = {
   GIT_DIR: undefined,
   GIT_WORK_TREE: undefined,
   GIT_INDEX_FILE: undefined,
+  GIT_DISCOVERY_ACROSS_FILESYSTEM: '1',
   GIT_LITERAL_PATHSPECS: '1',
   GIT_TERMINAL_PROMPT: '0',
   LC_ALL: 'C',
@@ -24,39 +26,49 @@ const variables = {
 /** Git is missing, or has failed. The message can contain control characters. */
 export class GitError extends Error {
   override readonly name = 'GitError';
-  readonly reason: 'NO_REPOSITORY' | 'GIT_FAILED';
+  readonly reason = 'GIT_FAILED';
+}
 
-  constructor(message: string, reason: GitError['reason'] = 'GIT_FAILED') {
-    super(message);
-    this.reason = reason;
-  }
+/** Returns true if the directory has .git, in whatever state. */
+export function hasRepository(directory: string): boolean {
+  return ignoreErrors(() => lstatSync(join(directory, '.git'))) !== undefined;
+}
+
+/** Returns the top of the work tree around a real path. It needs no git, which takes a damaged repository for none. */
+export function repositoryAround(path: string, env: NodeJS.ProcessEnv): string | undefined {
+  if (hasRepository(path)) return path;
+  const parent = dirname(path);
+  const ceilings = env.GIT_CEILING_DIRECTORIES?.split(':') ?? [];
+  const isCeiling = ceilings.some((each) => each.startsWith('/') && resolve(each) === parent);
+  return parent === path || isCeiling ? undefined : repositoryAround(parent, env);
 }
 
 export interface RunOptions {
   readonly input?: string;
   readonly maxBytes?: number;
   readonly env?: NodeJS.ProcessEnv;
+  readonly failsOnWarning?: boolean;
 }
 
 /** Methods throw a GitError. */
 export class Git {
   readonly directory: string;
-  readonly #env: NodeJS.ProcessEnv;
+  readonly env: NodeJS.ProcessEnv;
 
   constructor(directory: string, env: NodeJS.ProcessEnv) {
     this.directory = directory;
-    this.#env = env;
+    this.env = env;
   }
 
   /** Returns the runner for another directory, such as that of a submodule. */
   at(directory: string): Git {
-    return new Git(directory, this.#env);
+    return new Git(directory, this.env);
   }
 
   /** Returns the standard output. */
   run(args: readonly string[], options: RunOptions = {}): Buffer {
     const { status, stdout, stderr } = this.#spawn(args, options);
-    if (status !== 0) throw this.#failure(stderr);
+    if (status !== 0 || (options.failsOnWarning && stderr.length > 0)) throw this.#failure(stderr);
     return stdout;
   }
 
@@ -74,6 +86,19 @@ export class Git {
     return this.query('rev-parse', '--quiet', '--verify', `${name}^{commit}`);
   }
 
+  /** Returns HEAD's hash, or undefined before the first commit. Fails if the repository is damaged. */
+  findHead(): string | undefined {
+    const top = this.run(['rev-parse', '--show-toplevel']).toString().slice(0, -1);
+    // Git skips a damaged repository, and uses the one around it.
+    const nearest = repositoryAround(this.directory, this.env);
+    if (top !== nearest) throw new GitError(`${nearest}/.git is damaged, or belongs to another directory`);
+    const head = this.findCommit('HEAD');
+    if (head !== undefined) return head;
+    const isUnborn = this.query('rev-parse', '--quiet', '--verify', 'HEAD') === undefined;
+    if (isUnborn && this.query('symbolic-ref', '--quiet', 'HEAD') !== undefined) return undefined;
+    throw new GitError(`the repository ${top} lacks the commit that HEAD names`);
+  }
+
   /** Returns the items of an output in which each ends with `terminator`. */
   list(args: readonly string[], terminator = '\0', options: RunOptions = {}): string[] {
     return this.run(args, options).toString().split(terminator).slice(0, -1);
@@ -81,23 +106,30 @@ export class Git {
 
   /** Lists the index. In a hook of this repository, that is the temporary index of the commit in progress. */
   listIndex(flags: readonly string[]): string[] {
-    const file = this.#env.GIT_INDEX_FILE;
+    const file = this.env.GIT_INDEX_FILE;
     const isOwn = file !== undefined && dirname(file) === this.query('rev-parse', '--absolute-git-dir');
     return this.list(['ls-files', ...flags], '\0', isOwn ? { env: { GIT_INDEX_FILE: file } } : {});
   }
 
   /** Like {@link list}, for any number of paths. It runs nothing if there are none. */
-  listFor(args: readonly string[], paths: readonly string[], terminator?: string): string[] {
+  listFor(
+    args: readonly string[],
+    paths: readonly string[],
+    terminator?: string,
+    options?: RunOptions,
+  ): string[] {
     const items: string[] = [];
     for (let first = 0; first < paths.length; first += pathsPerCall)
-      items.push(...this.list([...args, '--', ...paths.slice(first, first + pathsPerCall)], terminator));
+      items.push(
+        ...this.list([...args, '--', ...paths.slice(first, first + pathsPerCall)], terminator, options),
+      );
     return items;
   }
 
   #spawn(args: readonly string[], { input = '', maxBytes = maxOutputBytes, env }: RunOptions) {
     const result = spawnSync('git', args, {
       cwd: this.directory,
-      env: { ...this.#env, ...variables, ...env },
+      env: { ...this.env, ...variables, ...env },
       input,
       timeout: timeoutMs,
       maxBuffer: maxBytes,
@@ -119,7 +151,6 @@ export class Git {
         .replaceAll(/\s*\n\s*/g, ' '),
       2_000,
     );
-    const reason = text.includes('not a git repository (or any') ? 'NO_REPOSITORY' : 'GIT_FAILED';
-    return new GitError(`git failed in ${this.directory}: ${text}`, reason);
+    return new GitError(`git failed in ${this.directory}: ${text}`);
   }
 }

@@ -1,11 +1,12 @@
 // Compares files with git's index and with a commit, also inside submodules.
 
 import { createHash } from 'node:crypto';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { isStrayName } from '../../../services/provisioner/offline/profiles.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import { quoteWord } from '../../../shared/process/shell-words.ts';
-import { type Git, GitError } from './run.ts';
+import { ignoredAmong } from './ignored.ts';
+import { type Git, GitError, hasRepository } from './run.ts';
 
 export interface WorkFile {
   /**
@@ -17,8 +18,9 @@ export interface WorkFile {
   readonly content: Buffer | undefined;
   /** A source reaches the nodes byte for byte, whereas the loader converts the line endings of a text. */
   readonly kind: 'SOURCE' | 'TEXT' | 'LINK' | 'DIRECTORY';
-  /** Identifies the directory source in which the file was found, if any. */
-  readonly foundIn?: string | undefined;
+  /** As in FileChecks. */
+  readonly refusesIgnored?: boolean;
+  readonly allowsConflictMarkers?: boolean;
 }
 
 export interface Finding {
@@ -67,7 +69,7 @@ export function inspectWorkTree(git: Git, commit: string | undefined, files: rea
   return [
     ...own.flatMap((file) => findingAt(git, file.path, 'REFUSAL', indexProblem(file, index.get(file.path)))),
     ...findAbsent(git, index, tree, own, new Set(nested.keys())),
-    ...findIgnored(git, index, read),
+    ...findIgnored(git, index, files),
     ...findUnfiltered(git, index, read),
     ...findConvertedSources(git, read),
     ...findDirty(git, tree, read),
@@ -99,16 +101,12 @@ function splitLine(line: string): [fields: string[], path: string] {
 function nestedRootOf(git: Git, index: Index, path: string): string | undefined {
   if (index.has(path)) return undefined;
   return parentsOf(path).find(
-    (parent) => index.get(parent)?.mode === modes.submodule || hasRepository(git, parent),
+    (parent) => index.get(parent)?.mode === modes.submodule || hasRepository(join(git.directory, parent)),
   );
 }
 
 function parentsOf(path: string): string[] {
   return [...path.matchAll(/\//g)].map((slash) => path.slice(0, slash.index));
-}
-
-function hasRepository(git: Git, path: string): boolean {
-  return existsSync(join(git.directory, path, '.git'));
 }
 
 function inspectNested(
@@ -119,16 +117,18 @@ function inspectNested(
   files: readonly WorkFile[],
 ): Finding[] {
   if (entry?.isUnmerged) return findingAt(git, root, 'REFUSAL', unmerged);
-  if (!hasRepository(git, root)) {
-    // A copy of a checkout can have a submodule's files without its repository.
+  const inner = git.at(join(git.directory, root));
+  if (!hasRepository(inner.directory)) {
+    // A copy of a checkout can have a submodule's files without its repository, which alone knows the ignored ones.
     const wanted = files.filter(({ kind }) => kind !== 'DIRECTORY');
-    if (wanted.length > 0 && wanted.every(({ content }) => content !== undefined)) return dirtyAt(git, root);
+    const isUsable = ({ content, refusesIgnored }: WorkFile) => content !== undefined && !refusesIgnored;
+    if (wanted.length > 0 && wanted.every(isUsable)) return dirtyAt(git, root);
     return findingAt(git, root, 'REFUSAL', `is a submodule that is not checked out; ${updateSubmodules}`);
   }
-  const inner = git.at(join(git.directory, root));
+  const head = inner.findHead();
   const findings = inspectWorkTree(inner, recorded && inner.findCommit(recorded), files);
   const differs = findings.some(({ level }) => level === 'DIRTY');
-  if (!differs || entry === undefined || inner.findCommit('HEAD') === entry.id) return findings;
+  if (!differs || entry === undefined || head === entry.id) return findings;
   const message = `is a submodule at another commit than the repository records, as after "git pull"; unless you intend that, ${updateSubmodules}`;
   return [...findings, ...findingAt(git, root, 'STALE', message)];
 }
@@ -167,23 +167,19 @@ function findAbsent(
   });
 }
 
-/**
- * Refuses the ignored files of a directory source, because nobody has named or reviewed them, and they may be secret. A directory
- * that is ignored as a whole, such as the output of a build, is accepted like an ignored file that a profile names.
- */
-function findIgnored(git: Git, index: Index, files: readonly ReadFile[]): Finding[] {
-  const found = files.filter(({ foundIn }) => foundIn !== undefined);
-  const untracked = found.flatMap(({ path }) => (index.has(path) ? [] : path));
-  const ignored = new Set(
-    git.listFor(['ls-files', '-z', '--others', '--ignored', '--exclude-standard'], untracked),
-  );
-  const withOtherFiles = new Set(
-    found.filter(({ path }) => !ignored.has(path)).map(({ foundIn }) => foundIn),
-  );
+/** Refuses the ignored files of a directory source, because nobody has named or reviewed them, and they may be secret. */
+function findIgnored(git: Git, index: Index, files: readonly WorkFile[]): Finding[] {
+  const untracked = files
+    .filter(
+      ({ path, content, refusesIgnored }) => refusesIgnored && content !== undefined && !index.has(path),
+    )
+    .map(({ path }) => ({ path, root: nestedRootOf(git, index, path) }));
+  // Git does not look into another repository, but can ignore it as a whole.
+  const ignored = ignoredAmong(git, [...new Set(untracked.map(({ path, root }) => root ?? path))]);
   const message =
-    'is ignored by git, but is in a directory that the nodes receive; move it out of that directory, or run "git add --force"';
-  return found
-    .filter(({ path, foundIn }) => ignored.has(path) && withOtherFiles.has(foundIn))
+    'is ignored by git, but is in a directory that the nodes receive; move it out of that directory, or add it to git. If the directory is build output, give its entry "allow_ignored: true"';
+  return untracked
+    .filter(({ path }) => ignored.has(path) || parentsOf(path).some((parent) => ignored.has(`${parent}/`)))
     .flatMap(({ path }) => findingAt(git, path, 'REFUSAL', message));
 }
 
@@ -249,7 +245,8 @@ function findConvertedSources(git: Git, files: readonly ReadFile[]): Finding[] {
 function findDirty(git: Git, tree: Tree, files: readonly ReadFile[]): Finding[] {
   const differing = files.filter(({ path, content }) => !isBlob(content, tree.get(path)));
   const convertible = differing.flatMap(({ path, kind }) => (kind !== 'LINK' && tree.has(path) ? path : []));
-  const ids = git.listFor(['hash-object'], convertible, '\n');
+  // A file counts as changed if its filter fails, as that of LFS does without git-lfs.
+  const ids = ignoreErrors(() => git.listFor(['hash-object'], convertible, '\n')) ?? [];
   const clean = new Set(convertible.filter((path, position) => ids[position] === tree.get(path)));
   return differing.filter(({ path }) => !clean.has(path)).flatMap(({ path }) => dirtyAt(git, path));
 }

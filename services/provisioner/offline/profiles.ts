@@ -19,4 +19,5 @@ export {
   RenderError,
   readJson,
 } from '../content/profiles/profile-set.ts';
+export type { FileEntry, ProfilesFile } from '../content/profiles/schema.ts';
 export { ProfileError } from '../model/profile.ts';

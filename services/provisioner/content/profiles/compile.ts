@@ -164,7 +164,9 @@ class Compiler {
     const { ssldir, ...pem } = supplied;
     const { services, discovery, agent_release } = settings;
     const files = [];
-    for (const [index, { content, template, source, ...rest }] of (settings.files ?? []).entries()) {
+    for (const [index, entry] of (settings.files ?? []).entries()) {
+      // The allow_ keys concern only the checkout, and do not reach the node.
+      const { content, template, source, allow_ignored, allow_conflict_markers, ...rest } = entry;
       const path = ['files', index];
       if (source !== undefined && rest.encoding !== undefined)
         throw new ProfileError(`${this.#context.locate(path)}: encoding does not apply to source`);

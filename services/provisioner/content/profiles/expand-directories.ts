@@ -9,10 +9,15 @@ import { ProfileError } from '../../model/profile.ts';
 import { maxDirectoryEntries } from './directory-listing.ts';
 import type { ProfileFiles } from './files.ts';
 import { idOfPath, type MergedProfile } from './parts.ts';
-import { hasAction, type KeyPath, type PartSettings, type ProfileSettings } from './schema.ts';
+import {
+  type FileEntry,
+  hasAction,
+  type KeyPath,
+  type PartSettings,
+  type ProfileSettings,
+} from './schema.ts';
 
 type Parts = Readonly<Record<string, PartSettings>>;
-type FileEntry = NonNullable<PartSettings['files']>[number];
 
 export interface ExpandedProfile {
   readonly profile: ProfileSettings;

@@ -10,7 +10,7 @@ import type { ProfileFiles } from './files.ts';
 import { mergeParts } from './parts.ts';
 import type { Profile, ProfileSet } from './profile-set.ts';
 import { invalid, type ParsedProfiles, readProfilesFile } from './profiles-file.ts';
-import { hasAction } from './schema.ts';
+import { hasAction, type ProfilesFile } from './schema.ts';
 import type { ListedSecret } from './secret-values.ts';
 import { hasSecretFile, hasSecretFiles, readSecret } from './secrets/read.ts';
 import type { StoredSecrets } from './secrets/stored-secrets.ts';
@@ -36,6 +36,8 @@ export interface LoadOptions {
   readonly isLogged?: boolean;
   /** Makes secrets without secrets_dir a problem. A site that publishes ignores that key. */
   readonly needsSecretsDir?: keyof typeof secretsDirAdvice | undefined;
+  /** Receives the settings before any file that they name is read. */
+  readonly onParsed?: (settings: ProfilesFile) => void;
 }
 
 const secretsDirAdvice = {
@@ -64,6 +66,7 @@ export async function loadProfiles(
 ): Promise<LoadedProfiles> {
   try {
     const file = await readProfilesFile(files, options.isLogged ?? false);
+    options.onParsed?.(file.settings);
     return await new Loader(files, file, options).load(features);
   } catch (cause) {
     throw cause instanceof ProfileError ? invalid(files, [cause.message], cause) : cause;

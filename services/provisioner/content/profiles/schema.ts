@@ -151,6 +151,12 @@ const partFields = {
           'A file that is sent unchanged, or a directory whose files are sent below path, relative to this file.',
         ),
         encoding: z.enum(['text', 'base64']).optional(),
+        allow_ignored: flag
+          .optional()
+          .describe('Publishes the files of the directory even if git ignores them, as for build output.'),
+        allow_conflict_markers: flag
+          .optional()
+          .describe('Publishes the files even if they have lines like the markers of a merge conflict.'),
       }).check(hasOneContent),
     )
     .optional(),
@@ -225,6 +231,7 @@ export const profilesSchema = map({
 export type KeyPath = readonly (string | number)[];
 export type ProfilesFile = z.output<typeof profilesSchema>;
 export type PartSettings = z.output<typeof part>;
+export type FileEntry = NonNullable<PartSettings['files']>[number];
 export type ProfileSettings = z.output<typeof profile>;
 export type Match = ProfileSettings['match'];
 
