@@ -19,7 +19,7 @@ import { VerificationKeySource } from '../../../shared/trust/verification-key-so
 import type { ProvisionerConfig } from '../config.ts';
 import { createCertificateGuard, serviceHostsOf } from '../content/certificates/certificate-guard.ts';
 import { type Certificates, openCertificates } from '../content/certificates/open.ts';
-import { denyPatternsOf, parseDenyList } from '../content/csr/deny-list.ts';
+import { defaultDenyPatterns, parseDenyList } from '../content/csr/deny-list.ts';
 import { isSameKeyText, SigningFiles } from '../content/tokens/signing.ts';
 import { TokenFile } from '../content/tokens/token-file.ts';
 import type { Enrolment } from '../cycle/run/run-context.ts';
@@ -84,7 +84,7 @@ export async function openTrust(config: ProvisionerConfig, options: TrustOptions
     collectProblems(problems, openSigning(config, options)),
     collectProblems(problems, checkSecretFiles(config.webhooks, options.log)),
   ]);
-  const denyList = parseDenyList(denyPatternsOf(config.cert_deny_list));
+  const denyList = parseDenyList(config.cert_deny_list ?? defaultDenyPatterns);
   const discoveryHosts = config.discovery.map((address) => parseHostPort(address).host);
   const guard = tls && createCertificateGuard({ files: tls.files, roles: config.tls.roles, discoveryHosts });
   // Each issued certificate is compared with these, and parsing them takes longer than signing it.

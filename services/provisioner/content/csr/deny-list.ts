@@ -10,11 +10,6 @@ export const defaultDenyPatterns: readonly string[] = [
   '\\.choria$',
 ];
 
-/** Returns the patterns in effect. As in Choria Provisioner, an empty list means the default. */
-export function denyPatternsOf(configured: readonly string[] = []): readonly string[] {
-  return configured.length === 0 ? defaultDenyPatterns : configured;
-}
-
 export interface DenyList {
   /**
    * Returns the first pattern, as configured, that matches anywhere in the name, or undefined. Runs in time linear in
