@@ -16,8 +16,8 @@ Compare each fingerprint with the one that "slipway agent status" shows on the m
 pending. A name alone is enough only if it is free, and the one machine that claims it has shown a valid token.`;
 
 const openHelp = `
-After a restore or a failover, it first prints what differs between the nodes and the store, and what to do. Run it again
-to see what remains.`;
+It asks before it opens a store, and changes nothing if the store is open. After a restore or a failover, it first prints
+what differs between the nodes and the store, and what to do. Run it again to see what remains.`;
 
 const changeJsonHelp =
   'print "results", each with "identity" and either "response" or "error"; an error does not stop the other names';
@@ -84,7 +84,7 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
     .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
     .action((names: string[], options) => allowRebind(names, options, terminal));
   define('open', 'Let new nodes enrol, on a new production site or after a restore or a failover')
-    .option('-y, --yes', 'do not ask if the store was restored, or appears to be lost')
+    .option('-y, --yes', 'open a closed store without asking, even a lost or restored one')
     .option('--wait', 'wait up to two minutes for a provisioner that is still starting')
     .option('--keep-revision', 'the restored profiles are the latest, so do not advise "slipway apply"')
     .addHelpText('after', openHelp)

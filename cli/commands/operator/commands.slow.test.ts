@@ -232,7 +232,7 @@ it("issues an admin only on request, and renews the role of a name's latest cert
   writeFileSync(revocations, `${valid}sha256:typo\n`);
   expect((await add()).err).toContain('cannot check whether the admin eve is revoked');
   writeFileSync(revocations, valid);
-  await run('operator', 'revoke', 'eve');
+  await run('operator', 'revoke', 'eve', '--yes');
   expect((await list()).filter((line) => line.startsWith('eve admin'))).toEqual(
     Array(3).fill('eve admin revoked'),
   );

@@ -57,6 +57,6 @@ export function defineOperator(operator: Command, terminal: Terminal): void {
     'provisioner',
   )
     .argument('<WHO>', 'a name, for all its certificates; a certificate or access file; or a key hash')
-    .option('-y, --yes', 'do not ask before revoking the certificate in use')
+    .option('-y, --yes', 'do not ask before revoking an admin, an unknown key or the certificate in use')
     .action((who: string, options: RevokeOptions) => revokeOperator(who, options, terminal));
 }

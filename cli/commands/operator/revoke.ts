@@ -24,7 +24,7 @@ import {
 import { limitToSite } from '../../site/own-connection.ts';
 import { appendToList } from '../../site/revocation-list.ts';
 import type { Terminal } from '../../terminal.ts';
-import { combine, fetchListing, fromFile, gapsOf, type Listing } from './known.ts';
+import { combine, fetchListing, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
 import { describeRemains, otherKeyLines } from './remains.ts';
 import { type Selection, select } from './select.ts';
 
@@ -99,10 +99,11 @@ async function revokeAtProvisioner(
   const { tls } = connection.target;
   const ownKey = tls && holderOf(certificatesIn(tls.cert))?.keyHash;
   const isOwn = selection.keyHashes.some((each) => each === ownKey);
-  if (isOwn) {
-    const action = 'revoke the certificate that this command is using, and lose its access';
+  const action = isOwn
+    ? 'revoke the certificate that this command is using, and lose its access'
+    : describeAdminLoss(selection, known);
+  if (action !== undefined)
     await confirm(async () => ({ action, site: await fetchSiteLabel(connection) }), terminal);
-  }
   // Asking afterwards also finds a token from the last moment, but needs a certificate that still works.
   const earlier = isOwn
     ? await describeRemains(connection, selection.certificates, now, commandOf)
@@ -122,6 +123,19 @@ async function revokeAtProvisioner(
     listing,
     remains: [...otherKeyLines(selection.certificates, known, commandOf), ...remains],
   };
+}
+
+/** Returns undefined only if each key is known to be an operator's or a viewer's. */
+function describeAdminLoss(
+  { name, keyHashes, certificates }: Selection,
+  known: readonly KnownCertificate[],
+): string | undefined {
+  // A key can have several certificates.
+  const affected = [...certificates, ...known].filter(({ keyHash }) => keyHashes.includes(keyHash));
+  const roles = new Set(affected.map(({ role }) => role));
+  if (roles.has('admin')) return `permanently revoke the admin ${printable(name)}`;
+  if (roles.has('operator') || roles.has('viewer')) return undefined;
+  return "permanently revoke a key that may be an admin's";
 }
 
 /** Sends the caller's own key last, because no call succeeds after it. */
@@ -145,7 +159,7 @@ async function revokeKeys(
 
 /** Says which certificates and tokens the command cannot have found. */
 function coverageLines({ selection, listing }: Outcome, site: OperatorSite | undefined): string[] {
-  const tokens = "Tokens that were signed with the site's files have no recorded owner.";
+  const tokens = 'Tokens that were signed while the site was stopped have no recorded owner.';
   if (!selection.isByName) return [tokens];
   if (site === undefined)
     return [
