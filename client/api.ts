@@ -348,6 +348,8 @@ export interface Client {
   joinRule(name: string): Promise<tokens.GetJoinRuleResponse>;
   /** Signs a limited provisioning token, which cannot be fetched again. Requires the admin role. */
   issueToken(options?: TokenOptions): Promise<tokens.IssueTokenResponse>;
+  /** Adds a token that was signed with the site's key to the list of tokens and to the audit trail. */
+  recordToken(token: string): Promise<tokens.RecordTokenResponse>;
   /** Lists the issued and the revoked tokens, ordered by fingerprint. Requires the admin role. */
   tokens(fingerprintPrefix?: string): AsyncGenerator<tokens.TokenSummary, void, undefined>;
   /** Permanently revokes tokens. The revocation is complete if `unconfirmed` is empty. Requires the admin role. */

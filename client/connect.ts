@@ -302,6 +302,7 @@ export function connect(options: ConnectOptions = {}): Client {
       return await call(secrets.deleteSecret, { name, node, all, force }, slow);
     },
     nodeSettings: () => call(tokens.getNodeSettings, {}),
+    recordToken: (token) => call(tokens.recordToken, { token }),
     joinRule: (name) => call(tokens.getJoinRule, { name }),
     async issueToken(given = {}) {
       checkOptions('issueToken', given);

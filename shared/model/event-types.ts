@@ -75,6 +75,12 @@ export const eventRules = {
     chat: true,
     tone: 'busy',
   },
+  OPERATOR_ADDED: {
+    level: 'info',
+    message: (it: { role: string }) => `a certificate with the ${it.role} role was issued`,
+    audit: true,
+    tone: 'busy',
+  },
   OPERATOR_REVOKED: {
     level: 'info',
     message: 'the key of an operator or a viewer was revoked',

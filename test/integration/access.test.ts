@@ -159,6 +159,7 @@ const table: Readonly<Record<string, Requirement>> = {
   [`${tokens}/GetNodeSettings`]: ['admin'],
   [`${tokens}/GetJoinRule`]: operators,
   [`${tokens}/IssueToken`]: ['admin'],
+  [`${tokens}/RecordToken`]: operators,
   [`${tokens}/ListTokens`]: ['admin'],
   [`${tokens}/RevokeTokens`]: ['admin'],
   [`${webhooks}/ListWebhooks`]: readers,

@@ -1,12 +1,15 @@
 // Tests the list of operators' certificates against a real provisioner, with data_dir.
 
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { withOperators } from '../../cli/connection/connect.ts';
+import { sitePaths } from '../../cli/site/file-table.ts';
 import { withOldStores } from '../../services/provisioner/offline/restore.ts';
 import { systemClock } from '../../shared/async/clock.ts';
 import { silentLogger } from '../../shared/telemetry/logger.ts';
 import { storesOf } from '../support/backup-suite.ts';
+import { slipway } from '../support/fakes/fake-terminal.ts';
 import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
@@ -50,6 +53,38 @@ test("revoking one file names the holder's other key, and the name then covers i
   expect((await renewed.run('operator', 'list')).code).toBe(0);
   await stayer.run('operator', 'revoke', 'leaver');
   expect((await renewed.run('operator', 'list')).code).toBe(5);
+});
+
+test("each command that signs with the site's files adds its credential to the audit trail once", async () => {
+  const { root, site, address, start, atSite, add } = await siteWithLaptops();
+  await start();
+  const auditor = await add('auditor', ['--viewer']);
+  const run = async (...argv: string[]) => {
+    const { code, err } = await slipway(argv, { env: { SLIPWAY_PROVISIONER: address } });
+    expect({ code, err }).toEqual({ code: 0, err: expect.not.stringContaining('audit trail') });
+  };
+  const token = join(root, 'token');
+  await add('eve', ['--admin']);
+  await add('eve', ['--days', '30']);
+  await run('user-data', '--site', site, '--name', 'web-1');
+  await run('token', 'provisioning', token, '--signing-key', join(site, sitePaths.signingKey));
+  await run('certs', 'dev', join(site, 'certs'), '--operator', 'ci');
+  await atSite(['operator', 'list']);
+
+  const trail = (await auditor.run('events', '--earliest', '--audit')).out;
+  const lines = trail.trim().split('\n');
+  expect(lines.slice(lines.findIndex((line) => line.includes(' eve ')))).toEqual(
+    [
+      'eve given the admin role by operator',
+      'eve given the admin role by operator',
+      'by operator for web-1',
+      'by operator for any name',
+      'ci given the operator role by operator',
+    ].map((text) => expect.stringContaining(text)),
+  );
+  expect((await auditor.run('events', '--earliest', '--json')).out).not.toContain(
+    readFileSync(token, 'utf8'),
+  );
 });
 
 test('RecordOperators refuses bytes that are no certificate', async () => {

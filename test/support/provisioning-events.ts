@@ -120,6 +120,14 @@ export function sampleEvents(
     HOOK_OUTPUT_REQUEST: { type: 'HOOK_OUTPUT_REQUEST', ...host, by: 'admin' },
     STORE_EXPORTED: { type: 'STORE_EXPORTED', by: 'operator' },
     ENROLMENT_OPENED: { type: 'ENROLMENT_OPENED', by: 'operator' },
+    OPERATOR_ADDED: {
+      type: 'OPERATOR_ADDED',
+      by: 'operator',
+      holder: 'ops-2',
+      role: 'admin',
+      keyHash: 'ab'.repeat(32),
+      expiresAt: Date.UTC(2031, 0, 1),
+    },
     OPERATOR_REVOKED: { type: 'OPERATOR_REVOKED', by: 'operator', holder: 'ops-2', keyHash: 'ab'.repeat(32) },
     PROFILES_PUBLISHED: {
       type: 'PROFILES_PUBLISHED',
@@ -139,7 +147,7 @@ export function sampleEvents(
     },
     SECRET_SET: { type: 'SECRET_SET', by: 'admin', name: 'db_password', forNode: identity('db-1') },
     SECRET_DELETED: { type: 'SECRET_DELETED', by: 'admin', name: 'db_password', forNode: identity('db-2') },
-    TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32) },
+    TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32), identities: [] },
     TOKEN_REVOKED: { type: 'TOKEN_REVOKED', by: 'admin', fingerprint: 'cd'.repeat(32) },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',

@@ -33,6 +33,7 @@ import {
 import { assertReissuable, reissueSiteCredentials } from '../../site/certs/renew.ts';
 import { type CaKind, caKinds } from '../../site/file-table.ts';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.ts';
+import { reportingGrants } from '../../site/grants.ts';
 import { limitToSite } from '../../site/own-connection.ts';
 import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.ts';
 import type { Terminal } from '../../terminal.ts';
@@ -244,7 +245,10 @@ async function takeStep(call: Call, before: Rotation, step: Step): Promise<void>
   await saveRotation({ ...rotation, written: false });
   try {
     for (const file of writes) await writeAtomically(file, true);
-    if (reissues) await reissueSiteCredentials(site, terminal.now(), revocations);
+    if (reissues)
+      await reportingGrants({ site, context: options.context }, terminal, () =>
+        reissueSiteCredentials(site, terminal.now(), revocations),
+      );
   } catch (cause) {
     throw new CommandError(
       `the step is incomplete: ${messageOf(cause)}. Fix that, and run the command again`,

@@ -13,6 +13,7 @@ import {
 } from '../../site/certs/development.ts';
 import { dayMs, periodOf } from '../../site/certs/lifetimes.ts';
 import { siteDirectories, siteFiles } from '../../site/file-table.ts';
+import { reportingGrants } from '../../site/grants.ts';
 import { collectHost } from '../../site/hosts.ts';
 import { isSite } from '../../site/layout.ts';
 import { type AssumeOption, assumeOption, siteRevocations } from '../../site/revocations.ts';
@@ -50,15 +51,17 @@ export function defineCerts(certs: Command, terminal: Terminal): void {
     .action(async (directory: string, options: DevOptions) => {
       const site = resolve(directory, '..');
       const { assumeNotRevoked } = options;
-      const made = await makeDevelopmentCertificates({
-        directory,
-        days: options.days,
-        hosts: options.host ?? [],
-        clients: clientsOf(options),
-        force: options.force === true,
-        revocations: isSite(site) ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
-        now: terminal.now(),
-      });
+      const made = await reportingGrants({ site: isSite(site) ? site : undefined }, terminal, () =>
+        makeDevelopmentCertificates({
+          directory,
+          days: options.days,
+          hosts: options.host ?? [],
+          clients: clientsOf(options),
+          force: options.force === true,
+          revocations: isSite(site) ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
+          now: terminal.now(),
+        }),
+      );
       terminal.out(report(made));
       const { until } = periodOf(new X509Certificate(made.authority.certificatePem));
       if (

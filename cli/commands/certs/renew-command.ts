@@ -11,6 +11,7 @@ import type { Renewal } from '../../site/certs/lifetimes.ts';
 import { type RenewOptions, renewCredentials } from '../../site/certs/renew.ts';
 import { siteDirectories } from '../../site/file-table.ts';
 import { findSite, type SiteChoice, siteOption } from '../../site/find.ts';
+import { reportingGrants } from '../../site/grants.ts';
 import { collectHost } from '../../site/hosts.ts';
 import { secretsReminder } from '../../site/kubernetes/reminder.ts';
 import { isSite, systemDirectory } from '../../site/layout.ts';
@@ -48,7 +49,9 @@ export function defineRenew(certs: Command, terminal: Terminal): void {
               connections: () => connectionsTo(site, terminal, choice.context),
               assumeNotRevoked,
             });
-      const results = await renewCredentials({ ...place, hosts: host, revocations, now: terminal.now() });
+      const results = await reportingGrants({ site, context: choice.context }, terminal, () =>
+        renewCredentials({ ...place, hosts: host, revocations, now: terminal.now() }),
+      );
       terminal.out(results.map(lineOf).join(''));
       const states = results.map(({ state }) => state);
       if (states.includes('renewed')) {

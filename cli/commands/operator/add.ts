@@ -34,6 +34,7 @@ import type { Revocations } from '../../site/certs/revocation-lookup.ts';
 import { contextOf } from '../../site/context.ts';
 import { siteDirectories, sitePaths } from '../../site/file-table.ts';
 import { findSite, type SiteChoice } from '../../site/find.ts';
+import { recordAtProvisioner } from '../../site/grants.ts';
 import { layoutOf, mounts, siteFile } from '../../site/layout.ts';
 import { ports } from '../../site/network.ts';
 import { certificatesIn, type Holder, holdersOf, type OperatorSite, openSite } from '../../site/operators.ts';
@@ -42,7 +43,6 @@ import { readReportAddress, readSettings } from '../../site/settings.ts';
 import { noteThatSiteRuns } from '../../site/stored-revocations.ts';
 import type { Terminal } from '../../terminal.ts';
 import { checkPemDirectory, connectionLines, pemFiles, pemPaths } from './pem-files.ts';
-import { recordAtProvisioner } from './record.ts';
 
 export interface AddOptions extends SiteChoice, Partial<Record<Peer | 'output' | 'pem' | 'key', string>> {
   readonly viewer?: true;

@@ -13,12 +13,12 @@ import { jsonDocument } from '../../presentation/json/print.ts';
 import { table } from '../../presentation/text/table.ts';
 import { viewOf } from '../../presentation/text/view.ts';
 import type { SiteChoice } from '../../site/find.ts';
+import { recordAtProvisioner } from '../../site/grants.ts';
 import { connectedSite, holdersOf, isPerson } from '../../site/operators.ts';
 import { connectionsTo, type FoundRevocations, readRevocations } from '../../site/revocations.ts';
 import type { Terminal } from '../../terminal.ts';
 import { combine, fromFile, gapsOf, type KnownCertificate, type Listing } from './known.ts';
 import { fetchLiveTokens, type LiveTokens, liveTokenLines } from './live-tokens.ts';
-import { recordAtProvisioner } from './record.ts';
 
 export type ListOptions = ConnectionOptions & SiteChoice & { readonly json?: true };
 

@@ -1,4 +1,4 @@
-// The `slipway token list` command, which lists the tokens that the provisioner has issued or revoked.
+// The `slipway token list` command, which lists the tokens that the site has issued or revoked.
 
 import type { Command } from 'commander';
 import { formatDuration } from '../../../shared/config/durations.ts';
@@ -28,7 +28,7 @@ const columns: readonly Column[] = [
 export function addListCommand(token: Command, terminal: Terminal): void {
   const list = token
     .command('list')
-    .description('List the tokens that the provisioner has issued or revoked (needs the admin role)')
+    .description('List the tokens that the site has issued or revoked (needs the admin role)')
     .option('--json', 'print JSON, with whole fingerprints');
   addConnectionOptions(list, 'provisioner').action(
     async (options: ConnectionOptions & { readonly json?: true }) => {
@@ -40,10 +40,10 @@ export function addListCommand(token: Command, terminal: Terminal): void {
         const type = 'slipway.provisioner.v1.ListTokensResponse';
         await printJson(type, ListTokensResponse, { tokens, nextPageToken: '' }, terminal);
       } else if (tokens.length === 0) {
-        terminal.err("no tokens to list; those signed with the site's files appear only once revoked\n");
+        terminal.err('no tokens to list; those signed while the site was stopped appear only once revoked\n');
       } else {
         terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
-        terminal.err("Tokens signed with the site's files appear only once they are revoked.\n");
+        terminal.err('Tokens signed while the site was stopped appear only once they are revoked.\n');
       }
     },
   );

@@ -1,14 +1,19 @@
 // The `slipway token provisioning` command, which creates the token that nodes boot with.
 
 import { createPublicKey, type KeyObject, randomBytes } from 'node:crypto';
+import { dirname, resolve } from 'node:path';
 import { type Command, InvalidArgumentError } from 'commander';
 import { formatDuration } from '../../../shared/config/durations.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
+import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
 import { count } from '../../../shared/text.ts';
 import { formatUnixTime } from '../../../shared/trust/claims.ts';
 import { mintProvisioningToken } from '../../../shared/trust/mint-provisioning-token.ts';
 import { maxTokenUses, readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
 import { rawPublicKey } from '../../../shared/trust/raw-keys.ts';
+import { isSameKey } from '../../../shared/trust/same-key.ts';
 import { Secret } from '../../../shared/trust/secret.ts';
+import { parseVerificationKey } from '../../../shared/trust/verification-key.ts';
 import { UsageError } from '../../command-error.ts';
 import { readText } from '../../files/read.ts';
 import { assertDistinctPaths, assertNoneExist, writeAtomically } from '../../files/write.ts';
@@ -22,6 +27,10 @@ import {
   readSigningKey,
   type Validity,
 } from '../../options/token.ts';
+import { sitePaths } from '../../site/file-table.ts';
+import { findSite } from '../../site/find.ts';
+import { reportGrants } from '../../site/grants.ts';
+import { enclosingSite, siteFile } from '../../site/layout.ts';
 import type { Terminal } from '../../terminal.ts';
 
 export function addProvisioningCommand(token: Command, terminal: Terminal): void {
@@ -175,6 +184,8 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
     await writeAtomically({ path: newSecretFile, text: `${secret.reveal()}\n`, isPrivate: true }, force);
   }
   await writeAtomically({ path: file, text: token, isPrivate: true }, force);
+  const site = siteOfKey(options.signingKey, signingKey.key, terminal);
+  await reportGrants({ site }, { token }, terminal);
   const lines = [
     `${file}  the token, ${expiresAt === undefined ? 'no expiry' : `valid until ${formatUnixTime(expiresAt)}`}`,
     ...(newSecretFile === undefined
@@ -202,6 +213,19 @@ async function makeToken(file: string, options: Options, terminal: Terminal): Pr
       "without --default: a node enters provisioning mode only if its configuration enables it, unless it runs Slipway's agent\n",
     );
   }
+}
+
+/** Returns the site on this machine that accepts the key's tokens. No other site may see them. */
+function siteOfKey(path: string, privateKey: KeyObject, { env }: Terminal): string | undefined {
+  const accepts = (site: string) => {
+    const text = readTextFile(siteFile(site, sitePaths.publicKey), maxFileBytes.credential);
+    return isSameKey(parseVerificationKey(text).key, createPublicKey(privateKey));
+  };
+  const sites = [
+    enclosingSite(dirname(resolve(path))),
+    ignoreErrors(() => findSite({}, { env, err: () => {} })),
+  ];
+  return sites.find((site) => site !== undefined && ignoreErrors(() => accepts(site)));
 }
 
 /** Uses the first line, because the provisioner's `token_file` lists the newest secret first. */

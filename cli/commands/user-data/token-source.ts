@@ -13,6 +13,7 @@ import { readAuthorityPin } from '../../options/authority-hash.ts';
 import { assertReadable, readSigningKey } from '../../options/token.ts';
 import { sitePaths } from '../../site/file-table.ts';
 import { findSite, type SiteChoice } from '../../site/find.ts';
+import { reportGrants } from '../../site/grants.ts';
 import { siteFile } from '../../site/layout.ts';
 import { connectionTo } from '../../site/own-connection.ts';
 import { readReportAddress } from '../../site/settings.ts';
@@ -87,6 +88,7 @@ async function localSource(options: SourceOptions, terminal: Terminal): Promise<
       const now = Math.floor(terminal.now().getTime() / 1000);
       const token = await mintLimitedToken({ ...terms, identities }, { secret, pin, key }, now);
       assertReadable(token);
+      await reportGrants({ site: directory, context: options.context }, { token }, terminal);
       return token;
     },
   };

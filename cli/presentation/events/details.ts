@@ -111,6 +111,10 @@ export function describeEvent({ details, node }: Event, view: View): string {
         `${verb} by ${by}: ${operation.toLowerCase()} of ${count(nodes, 'node')}, rollout ${rollout}`,
       );
     }
+    case 'operatorAdded': {
+      const { holder, role, by, keyHash } = details.value;
+      return printable(`${holder || 'a key'} given the ${role} role by ${by}: ${keyHash}`);
+    }
     case 'operatorRevoked': {
       const { holder, by, keyHash } = details.value;
       return printable(`${holder || 'a key'} revoked by ${by}: ${keyHash}`);
@@ -132,7 +136,10 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { by, name, node } = details.value;
       return printable(`by ${by}: ${name}${node === '' ? '' : ` for ${node}`}`);
     }
-    case 'tokenIssued':
+    case 'tokenIssued': {
+      const { by, identities, fingerprint } = details.value;
+      return printable(`by ${by} for ${identities.join(' ') || 'any name'}: ${fingerprint}`);
+    }
     case 'tokenRevoked':
       return printable(`by ${details.value.by}: ${details.value.fingerprint}`);
     case 'hookOutputRequest':

@@ -224,7 +224,16 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'by eve: pw for db-1',
   ],
   ['SECRET_DELETED', { $case: 'secretDeleted', value: { by: 'eve', name: 'pw', node: '' } }, 'by eve: pw'],
-  ['TOKEN_ISSUED', { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
+  [
+    'TOKEN_ISSUED',
+    { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab', identities: ['web-*'] } },
+    'by eve for web-*: ab',
+  ],
+  [
+    'OPERATOR_ADDED',
+    { $case: 'operatorAdded', value: { by: 'ann', holder: 'eve', role: 'admin', keyHash: 'ab' } },
+    'eve given the admin role by ann: ab',
+  ],
   ['TOKEN_REVOKED', { $case: 'tokenRevoked', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   ['UPDATE_STARTED', { $case: 'updateStarted', value: { by: 'eve', force: true } }, 'update --force by eve'],
   [

@@ -70,8 +70,11 @@ describe('an encoded event', () => {
     'fills every field of its details: $type',
     (released) => {
       // The released samples keep their bytes, so a later field is added here.
-      const sample =
-        released.type === 'UPDATE_FINISHED' ? { ...released, cause: 'CONFIGURATION_REJECTED' } : released;
+      const laterFields: Readonly<Record<string, object>> = {
+        UPDATE_FINISHED: { cause: 'CONFIGURATION_REJECTED' },
+        TOKEN_ISSUED: { identities: ['web-*'], uses: 1, expiresAt: at },
+      };
+      const sample = { ...released, ...laterFields[released.type] };
       const fields = Object.entries(roundTrip(sample).details?.value ?? {});
       expect(fields).not.toEqual([]);
       expect(fields.filter(([, value]) => isEmpty(value))).toEqual([]);

@@ -93,7 +93,9 @@ export function operatorService(options: OperatorServiceOptions): ServedService 
       return { revoked, tokenRevoked: tokenRevocations?.find({ fingerprint, id }) !== undefined };
     }),
     listOperators: unary(log, () => listOperators(directory)),
-    recordOperators: unary(log, (request: unknown) => recordOperators(directory, request)),
+    recordOperators: unary(log, (request: unknown, context) =>
+      recordOperators(directory, request, storableText(callerOf(context), 255)),
+    ),
   };
   return served(OperatorServiceService, implementation);
 }
@@ -122,12 +124,13 @@ async function listOperators(directory: OperatorDirectory | undefined): Promise<
 async function recordOperators(
   directory: OperatorDirectory | undefined,
   request: unknown,
+  by: string,
 ): Promise<RecordOperatorsResponse> {
   const { certificates } = parseRequest(recordSchema, request);
   if (directory === undefined) throw tlsOff('record');
   const ignored: number[] = [];
   for (const [index, certificate] of certificates.entries())
-    if (!directory.addIssued(certificate)) ignored.push(index);
+    if (!directory.addIssued(certificate, by)) ignored.push(index);
   const failure = await directory.syncBriefly();
   if (failure === undefined) return { ignored };
   const message = `cannot store the certificates yet, so a restart can lose them: ${failure}`;

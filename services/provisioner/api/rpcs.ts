@@ -107,7 +107,7 @@ const may = {
   },
   manageOperators: {
     access: operators,
-    allows: "Record operators' certificates, and revoke any of them, including an admin's",
+    allows: "Record certificates and tokens, and revoke any certificate, including an admin's",
   },
   rotateCas: { access: operators, allows: 'Check the services and start the renewals in a CA rotation' },
   backUp: { access: operators, allows: 'Export the whole store for a backup' },
@@ -262,6 +262,7 @@ export const rpcs: ReadonlyMap<string, Rpc> = new Map([
     getNodeSettings: { permission: may.manageTokens, route: any },
     getJoinRule: { permission: may.manageNames, limits: dialling, route: any },
     issueToken: { permission: may.manageTokens, limits: dialling, route: any },
+    recordToken: { permission: may.manageOperators, limits: dialling, route: any },
     listTokens: { permission: may.manageTokens, limits: paged, route: any },
     revokeTokens: { permission: may.manageTokens, limits: dialling, route: { to: 'ALL', merge: 'REVOKE' } },
   }),

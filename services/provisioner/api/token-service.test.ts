@@ -9,9 +9,11 @@ import { toDuration } from '../../../shared/grpc/time.ts';
 import { silentLogger } from '../../../shared/telemetry/logger.ts';
 import { mintLimitedToken } from '../../../shared/trust/mint-provisioning-token.ts';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { rawPublicKey } from '../../../shared/trust/raw-keys.ts';
 import { Secret } from '../../../shared/trust/secret.ts';
 import { parseSigningKey } from '../../../shared/trust/signing-key.ts';
 import { maxRevocations } from '../../../shared/trust/stored-revocations.ts';
+import { parseVerificationKey } from '../../../shared/trust/verification-key.ts';
 import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
 import { SiteKeys } from '../../../test/support/site-keys.ts';
 import { spendUse } from '../identity/bindings/token-uses.ts';
@@ -45,6 +47,7 @@ function setUp() {
   const issued = new IssuedTokens({
     store,
     sign: (terms, now) => mintLimitedToken(terms, site, now),
+    verificationKey: async () => parseVerificationKey(rawPublicKey(site.key.key).toString('hex')),
     revocations,
     events,
     clock,
@@ -116,7 +119,18 @@ describe('IssueToken', () => {
     const { token } = await call('issueToken', IssueTokenRequest.create());
     const { fingerprint, ...claims } = readProvisioningToken(token);
     expect(claims).toMatchObject({ isLimited: true, maxUses: 1, expiresAt: (clock.now() + dayMs) / 1000 });
-    expect(events.publish.mock.calls).toEqual([[{ type: 'TOKEN_ISSUED', by: '192.0.2.7', fingerprint }]]);
+    expect(events.publish.mock.calls).toEqual([
+      [
+        {
+          type: 'TOKEN_ISSUED',
+          by: '192.0.2.7',
+          fingerprint,
+          identities: [],
+          uses: 1,
+          expiresAt: clock.now() + dayMs,
+        },
+      ],
+    ]);
     expect((await store.get('issued-tokens', fingerprint))?.value).toEqual({
       id: claims.id,
       by: '192.0.2.7',
@@ -257,4 +271,27 @@ describe('RevokeTokens', () => {
     await expect(revoke([hashOf(maxRevocations)])).rejects.toMatchObject({ reason: 'REVOCATIONS_LIMIT' });
     expect((await revoke([hashOf(0)])).unconfirmed).toEqual([]);
   });
+});
+
+test('RecordToken lists and announces a token of the site once, and refuses any other', async () => {
+  const { call, list, clock, events } = setUp();
+  const terms = {
+    uses: 2,
+    validitySeconds: 60,
+    identities: ['web-*'],
+    requiresApproval: false,
+    ephemeralSeconds: undefined,
+  };
+  const token = await mintLimitedToken(terms, site, clock.now() / 1000);
+  await Promise.all([call('recordToken', { token }), call('recordToken', { token })]);
+  const key = parseSigningKey(new SiteKeys().seed);
+  for (const other of ['', await mintLimitedToken(terms, { ...site, key }, clock.now() / 1000)])
+    await expect(call('recordToken', { token: other })).rejects.toMatchObject({
+      code: status.INVALID_ARGUMENT,
+    });
+  const grant = { fingerprint: readProvisioningToken(token).fingerprint, identities: ['web-*'], uses: 2 };
+  expect((await list()).tokens).toMatchObject([grant]);
+  expect(events.publish.mock.calls).toEqual([
+    [{ type: 'TOKEN_ISSUED', by: '192.0.2.7', expiresAt: clock.now() + 60_000, ...grant }],
+  ]);
 });

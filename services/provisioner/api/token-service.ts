@@ -92,6 +92,8 @@ const issueSchema = z
     error: 'must be unset for a token that never expires',
   });
 
+const recordSchema = z.object({ token: z.string() });
+
 const listSchema = z.object({
   fingerprintPrefix: z
     .string()
@@ -122,6 +124,14 @@ export function tokenService(options: TokenServiceOptions): ServedService {
       return { names: [...names] };
     }),
     issueToken: unary(log, (request: unknown, context) => issueToken(options, request, context)),
+    recordToken: unary(log, async (request: unknown, context) => {
+      const { token } = parseRequest(recordSchema, request);
+      await issued.record(token, storableText(callerOf(context), 255)).catch((error: unknown) => {
+        if (error instanceof TrustError) throw invalidField('token', error.message);
+        rethrowStoreError(error);
+      });
+      return {};
+    }),
     listTokens: unary(log, (request: unknown) => listTokens(issued, request)),
     revokeTokens: (call, callback) => {
       const isForwarded = (call as ServedCall).forwardedFor !== undefined;
@@ -175,8 +185,6 @@ async function issueToken(
     if (error instanceof TrustError) throw invalidField('identities', error.message);
     if (error instanceof CannotSignError)
       throw new RpcError(status.FAILED_PRECONDITION, error.message, { reason: error.reason });
-    if (error instanceof TokensLimitError)
-      throw new RpcError(status.RESOURCE_EXHAUSTED, error.message, { reason: error.reason });
     return rethrowStoreError(error);
   }
 }
@@ -232,6 +240,8 @@ async function assertRevocable(
 }
 
 function rethrowStoreError(cause: unknown): never {
+  if (cause instanceof TokensLimitError)
+    throw new RpcError(status.RESOURCE_EXHAUSTED, cause.message, { reason: cause.reason });
   if (!(cause instanceof StoreError)) throw cause;
   const message = `cannot access the list of tokens: ${cause.message}`;
   throw new RpcError(status.UNAVAILABLE, message, { reason: 'STORE_UNAVAILABLE', cause });

@@ -318,6 +318,14 @@ type EventDetails =
   | { readonly type: 'STORE_EXPORTED'; readonly by: string }
   | { readonly type: 'ENROLMENT_OPENED'; readonly by: string }
   | {
+      readonly type: 'OPERATOR_ADDED';
+      readonly by: string;
+      readonly holder: string;
+      readonly role: string;
+      readonly keyHash: string;
+      readonly expiresAt: number;
+    }
+  | {
       readonly type: 'OPERATOR_REVOKED';
       readonly by: string;
       readonly holder: string;
@@ -346,7 +354,14 @@ type EventDetails =
   | { readonly type: 'HOOK_OUTPUT_REQUEST'; readonly identity: Identity; readonly by: string }
   | ({ readonly type: 'SECRET_SET' } & SecretChange)
   | ({ readonly type: 'SECRET_DELETED' } & SecretChange)
-  | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }
+  | {
+      readonly type: 'TOKEN_ISSUED';
+      readonly by: string;
+      readonly fingerprint: string;
+      readonly identities: readonly string[];
+      readonly uses?: number | undefined;
+      readonly expiresAt?: number | undefined;
+    }
   | { readonly type: 'TOKEN_REVOKED'; readonly by: string; readonly fingerprint: string }
   | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)
   | ({ readonly type: 'PROBLEM_ENDED'; readonly members: readonly string[] } & SiteProblem)

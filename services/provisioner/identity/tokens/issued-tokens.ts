@@ -1,10 +1,16 @@
-// Issues limited tokens and keeps a bounded list of them. The store holds their terms, but never a token.
+// Issues limited tokens, and keeps a bounded list of those and of the tokens that commands report. The store holds their
+// terms, but never a token.
 
 import * as z from 'zod';
 import type { LimitedTokenTerms } from '../../../../shared/trust/mint-provisioning-token.ts';
-import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.ts';
+import {
+  type ProvisioningClaims,
+  readProvisioningToken,
+  verifyProvisioningToken,
+} from '../../../../shared/trust/provisioning-token.ts';
 import { Secret } from '../../../../shared/trust/secret.ts';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
+import type { VerificationKey } from '../../../../shared/trust/verification-key.ts';
 import type { Runtime } from '../../model/runtime.ts';
 import type { Revocation, Revocations } from '../../operator/revocations.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
@@ -51,11 +57,12 @@ export interface IssuedTokensOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;
   /** Returns a token in compact form. `now` is in whole Unix seconds. */
   readonly sign: (terms: LimitedTokenTerms, now: number) => Promise<string>;
+  readonly verificationKey: () => Promise<VerificationKey | undefined>;
   readonly revocations: Pick<Revocations, 'all'>;
 }
 
 // Concurrent calls and a restore can exceed it.
-/** The listed tokens that the provisioner has signed. @limit credentials `RESOURCE_EXHAUSTED`, `TOKENS_LIMIT`. */
+/** The listed tokens that the provisioner has signed or recorded. @limit credentials `RESOURCE_EXHAUSTED`, `TOKENS_LIMIT`. */
 export const maxIssuedTokens = 10_000;
 
 export class TokensLimitError extends Error {
@@ -64,7 +71,7 @@ export class TokensLimitError extends Error {
 
   constructor() {
     super(
-      `cannot issue a token: the list already has ${maxIssuedTokens}; each leaves it a day after its expiry or, if it has none, its revocation`,
+      `cannot add a token: the list already has ${maxIssuedTokens}; each leaves it a day after its expiry or, if it has none, its revocation`,
     );
   }
 }
@@ -91,25 +98,24 @@ export class IssuedTokens {
    * @throws TokensLimitError; the error of `sign` or of the store
    */
   async issue(terms: LimitedTokenTerms, by: string): Promise<{ token: Secret; listed: ListedToken }> {
-    const { sign, events, clock } = this.#options;
-    const at = clock.now();
-    const token = await sign(terms, Math.floor(at / 1000));
-    const { fingerprint, id, expiresAt } = readProvisioningToken(token);
-    await this.#makeRoom();
-    const issued: IssuedToken = {
-      by,
-      at,
-      expiresAt: expiresAt === undefined ? undefined : expiresAt * 1000,
-      uses: terms.uses,
-      identities: [...terms.identities],
-      requiresApproval: terms.requiresApproval,
-      ephemeralSeconds: terms.ephemeralSeconds,
-      joinRule: terms.joinRule,
-      id,
-    };
-    await this.#tokens.at(fingerprint).create(issued);
-    events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });
-    return { token: new Secret(token), listed: { fingerprint, issued, revocation: undefined, usesSpent: 0 } };
+    const { sign, clock } = this.#options;
+    const token = await sign(terms, Math.floor(clock.now() / 1000));
+    const claims = readProvisioningToken(token);
+    const issued = await this.#add(claims, by);
+    const listed = { fingerprint: claims.fingerprint, issued, revocation: undefined, usesSpent: 0 };
+    return { token: new Secret(token), listed };
+  }
+
+  /**
+   * Lists a token that was signed elsewhere, unless it is listed already.
+   *
+   * @throws TrustError if the site would not accept it; TokensLimitError; the store's error
+   */
+  async record(token: string, by: string): Promise<void> {
+    const { verificationKey, clock } = this.#options;
+    const key = await verificationKey();
+    // Without the key, the site checks no tokens, so this one grants nothing.
+    if (key !== undefined) await this.#add(await verifyProvisioningToken(token, key, clock.now() / 1000), by);
   }
 
   /** Returns the issued and the revoked tokens, ordered by fingerprint. @throws the store's error */
@@ -148,7 +154,20 @@ export class IssuedTokens {
     return count;
   }
 
-  /** Only issuing adds entries, so pruning here needs no timer. */
+  /** Only the call that creates the entry emits the event, so the audit trail has each token once. */
+  async #add(claims: ProvisioningClaims, by: string): Promise<IssuedToken> {
+    const { events, clock } = this.#options;
+    const { fingerprint, id, maxUses: uses, requiresApproval, ephemeralSeconds, joinRule } = claims;
+    const expiresAt = claims.expiresAt === undefined ? undefined : claims.expiresAt * 1000;
+    const grant = { by, identities: [...(claims.identities ?? [])], uses, expiresAt };
+    const issued = { ...grant, at: clock.now(), requiresApproval, ephemeralSeconds, joinRule, id };
+    await this.#makeRoom();
+    if (await this.#tokens.at(fingerprint).create(issued))
+      events.publish({ type: 'TOKEN_ISSUED', fingerprint, ...grant });
+    return issued;
+  }
+
+  /** Only new tokens add entries, so pruning here needs no timer. */
   async #makeRoom(): Promise<void> {
     const { store, clock } = this.#options;
     const isFull = async () => (await store.count(space)) >= maxIssuedTokens;

@@ -49,11 +49,15 @@ describe('a problem', () => {
 
   async function expiredOperator(now: number): Promise<object> {
     const options = { store: new MemoryKeyedStore(), revoked: new Set<string>() };
-    const first = new KnownCertificates({ ...options, clock: clockAt(start) });
+    const first = new KnownCertificates({ ...options, events: { publish: () => {} }, clock: clockAt(start) });
     const dates = { validFrom: start - 365 * dayMs, expiresAt: start - 1, lastUsedAt: start - 100 * dayMs };
     first.add({ name: 'ci', role: 'admin', keyHash: 'ab'.repeat(32), ...dates });
     await first.sync();
-    const restarted = new KnownCertificates({ ...options, clock: clockAt(now) });
+    const restarted = new KnownCertificates({
+      ...options,
+      events: { publish: () => {} },
+      clock: clockAt(now),
+    });
     await restarted.sync();
     return { operators: restarted.all.map((each) => ({ ...each, state: 'EXPIRED' })) };
   }

@@ -19,8 +19,9 @@ function setUp(limit = 100) {
     expiresAt: validFrom + days * dayMs,
   });
   const revoked = new Set<string>();
-  const member = () => new KnownCertificates({ store, clock, limit, revoked });
-  return { store, revoked, clock, certificate, a: member(), b: member() };
+  const events = { publish: vi.fn() };
+  const member = () => new KnownCertificates({ store, clock, limit, revoked, events });
+  return { events, store, revoked, clock, certificate, a: member(), b: member() };
 }
 
 const namesIn = ({ all }: KnownCertificates) => all.map(({ name }) => name).sort();
@@ -36,6 +37,19 @@ it('keeps a certificate during an outage, and shares it with other members after
   await a.poll();
   await b.poll();
   expect(b.all).toEqual([certificate('ci')]);
+});
+
+it('announces each certificate once, however many members learn of it', async () => {
+  const { events, clock, certificate, a, b } = setUp();
+  for (const member of [a, b, a]) member.add(certificate('ci'), 'ann');
+  await Promise.all([a.sync(), b.sync()]);
+  b.add(certificate('ci'), 'bob');
+  b.add({ ...certificate('unreported'), lastUsedAt: clock.now() });
+  for (const member of [b, a, b]) await member.sync();
+  expect(events.publish.mock.calls.flat()).toMatchObject([
+    { type: 'OPERATOR_ADDED', holder: 'ci', role: 'operator', by: 'ann' },
+    { type: 'OPERATOR_ADDED', holder: 'unreported', by: 'the site CA' },
+  ]);
 });
 
 it('stores a first use at once, and later ones at most every five minutes', async () => {

@@ -1,7 +1,9 @@
 // Keeps a bounded list of the operators' certificates that the site has issued or seen. Calls change only memory, and
 // a background sync merges that with the keyed store in both directions.
+//
+// The member that creates a certificate's stored entry emits its event. The audit trail therefore has each certificate
+// once, however the site learns of it, and however often it is reported.
 
-import type { Clock } from '../../../../shared/async/clock.ts';
 import type { RevokedKeys } from '../../../../shared/tls/revoked-keys.ts';
 import {
   idOf,
@@ -11,13 +13,13 @@ import {
   operatorCertificateSchema,
   reliedOn,
 } from '../../model/operator-certificate.ts';
+import type { Runtime } from '../../model/runtime.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
 import { Space, type Versioned } from '../../state/store/space.ts';
 
-export interface KnownCertificatesOptions {
+export interface KnownCertificatesOptions extends Pick<Runtime, 'clock' | 'events'> {
   readonly store: KeyedStore;
   readonly revoked: Pick<RevokedKeys, 'has'>;
-  readonly clock: Clock;
   /** Default: {@link maxOperatorCertificates}. */
   readonly limit?: number;
 }
@@ -27,6 +29,9 @@ export interface KnownCertificatesOptions {
  * @limit credentials Those that expire first are dropped, and `operator list` and `operator revoke` report the gap.
  */
 const maxOperatorCertificates = 5_000;
+
+/** The event's `by` if no caller has reported the certificate. */
+const unknownIssuer = 'the site CA';
 
 const syncIntervalMs = 10_000;
 /** An open stream uses its certificate every second, so a later use is stored only once the stored one is this old. */
@@ -38,6 +43,8 @@ export class KnownCertificates {
   readonly #stored: Space<OperatorCertificate>;
   /** By {@link idOf}. */
   readonly #all = new Map<string, OperatorCertificate>();
+  /** The first caller who reported each of those certificates. */
+  readonly #reporters = new Map<string, string>();
   /** Monotonic milliseconds. */
   #syncAt = Number.NEGATIVE_INFINITY;
   #running: Promise<unknown> = Promise.resolve();
@@ -61,9 +68,10 @@ export class KnownCertificates {
     return { used: needed.length, limit: this.#limit };
   }
 
-  /** Adds a certificate or its later use, without I/O. */
-  add(certificate: OperatorCertificate): void {
+  /** Adds a certificate or its later use, without I/O. @param by the caller who reports it */
+  add(certificate: OperatorCertificate, by?: string): void {
     const id = idOf(certificate);
+    if (by !== undefined) this.#reporters.getOrInsert(id, by);
     const known = this.#all.get(id);
     if (known === undefined || isFirstUse(certificate, known)) this.#syncAt = Number.NEGATIVE_INFINITY;
     this.#merge(id, certificate);
@@ -97,12 +105,19 @@ export class KnownCertificates {
     for (const [id, certificate] of [...this.#all]) {
       const entry = stored.get(id);
       if (entry !== undefined && !this.#isOutdated(entry.value, certificate)) continue;
-      if (entry === undefined) await this.#stored.at(id).create(certificate);
+      if (entry === undefined) await this.#create(id, certificate);
       else
         await this.#stored
           .at(id)
           .update((current) => current && { ...current, ...laterUsed(certificate, current) });
     }
+  }
+
+  async #create(id: string, certificate: OperatorCertificate): Promise<void> {
+    if (!(await this.#stored.at(id).create(certificate))) return;
+    const { name: holder, role, keyHash, expiresAt } = certificate;
+    const by = this.#reporters.get(id) ?? unknownIssuer;
+    this.#options.events.publish({ type: 'OPERATOR_ADDED', by, holder, role, keyHash, expiresAt });
   }
 
   /** Merges the stored certificates into memory, and returns them. It skips an unreadable entry. */
@@ -137,7 +152,10 @@ export class KnownCertificates {
     for (const [id, certificate] of latestFirst) {
       const isNeeded = certificate.expiresAt >= keepFrom || relied.has(certificate);
       if (isNeeded && kept < this.#limit) kept += 1;
-      else this.#all.delete(id);
+      else {
+        this.#all.delete(id);
+        this.#reporters.delete(id);
+      }
     }
   }
 

@@ -33,7 +33,7 @@ function setUp() {
   const revoked = new RevokedKeys();
   const trust = { caPem: ca.certificatePem };
   const directory = new OperatorDirectory({
-    known: new KnownCertificates({ store, clock, revoked }),
+    known: new KnownCertificates({ store, clock, revoked, events: { publish: () => {} } }),
     files: new IssuedFiles(join(folder, 'ca.pem')),
     caPem: () => trust.caPem,
     rolesOf: compileRoles(defaultRolePatterns),

@@ -1,7 +1,7 @@
 // Decides which certificates enter the list of operators, and gives each its state. An entry always comes from a
 // certificate that a trusted CA has signed, so no caller can attach a name to another person's key.
 //
-// The provisioner learns of a certificate from `slipway operator add` or `list`, from `certs/operators/` beside its
+// The provisioner learns of a certificate from a command on the site's host, from `certs/operators/` beside its
 // `tls.ca`, or from the certificate's first call. A revocation by name covers only the certificates that it knows.
 // The state of an entry is `valid`, `expired`, `revoked` or `ca-dropped`, which means that `tls.ca` no longer has its
 // CA.
@@ -74,10 +74,10 @@ export class OperatorDirectory {
   }
 
   /** Adds a certificate if a CA in `tls.ca` has signed it for an admin, an operator or a viewer. Returns false otherwise. */
-  addIssued(certificate: X509Certificate): boolean {
+  addIssued(certificate: X509Certificate, by?: string): boolean {
     const described = this.#describe(certificate);
     if (described?.issuerKeyHash === undefined) return false;
-    this.#options.known.add(described);
+    this.#options.known.add(described, by);
     return true;
   }
 

@@ -34,6 +34,7 @@ export function createCredentialLists(
     ...runtime,
     store,
     sign: (terms, now) => signLimitedToken(sources, terms, now),
+    verificationKey: trust.verificationKey,
     revocations: tokens,
     tokenRevocations: trust.tokenRevocations,
   });

@@ -151,7 +151,10 @@ export const EventType = {
    * the same `change`.
    */
   PROFILES_PUBLISHED: 33,
-  /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
+  /**
+   * TOKEN_ISSUED - The provisioner signed a provisioning token for an admin, or a command reported one that it had signed with the
+   * site's key. Emitted once per token.
+   */
   TOKEN_ISSUED: 34,
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: 35,
@@ -170,6 +173,8 @@ export const EventType = {
   SECRET_SET: 40,
   /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
   SECRET_DELETED: 41,
+  /** OPERATOR_ADDED - The site recorded a new or renewed certificate of an admin, an operator or a viewer. Emitted once per certificate. */
+  OPERATOR_ADDED: 42,
   UNRECOGNIZED: -1,
 } as const;
 
@@ -218,6 +223,7 @@ export namespace EventType {
   export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
   export type SECRET_SET = typeof EventType.SECRET_SET;
   export type SECRET_DELETED = typeof EventType.SECRET_DELETED;
+  export type OPERATOR_ADDED = typeof EventType.OPERATOR_ADDED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -668,6 +674,9 @@ export interface Event {
     | //
     /** Set if the type is SECRET_DELETED. */
     { $case: "secretDeleted"; value: SecretChange }
+    | //
+    /** For OPERATOR_ADDED. */
+    { $case: "operatorAdded"; value: OperatorAdded }
     | undefined;
 }
 
@@ -1038,6 +1047,23 @@ export interface EnrolmentOpened {
   by: string;
 }
 
+/** The site recorded a certificate that gives access. */
+export interface OperatorAdded {
+  /**
+   * The caller who reported it, as in OperatorCommand. It is "the site CA" if the provisioner found the certificate in
+   * the site's files, or at its first call.
+   */
+  by: string;
+  /** The certificate's common name. It may be empty. */
+  holder: string;
+  /** Its highest role: admin, operator or viewer. */
+  role: string;
+  /** The SHA-256 of the public key, in hex. */
+  keyHash: string;
+  /** The end of its validity. */
+  expiresAt: Date | undefined;
+}
+
 /** The key of an operator or a viewer was revoked. Emitted again if the revocation is written back after a restore. */
 export interface OperatorRevoked {
   /** The caller's name, as in OperatorCommand. */
@@ -1203,6 +1229,14 @@ export interface TokenIssued {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
+  /** Globs for the identities that may use it. Empty allows all. */
+  identities: string[];
+  /** How many nodes it may enrol. Not set if it has no such limit. */
+  uses?:
+    | number
+    | undefined;
+  /** Not set if it never expires. */
+  expiresAt: Date | undefined;
 }
 
 /** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */
@@ -2292,6 +2326,9 @@ export const Event: MessageFns<Event> = {
       case "secretDeleted":
         SecretChange.encode(message.details.value, writer.uint32(450).fork()).join();
         break;
+      case "operatorAdded":
+        OperatorAdded.encode(message.details.value, writer.uint32(458).fork()).join();
+        break;
     }
     return writer;
   },
@@ -2712,6 +2749,14 @@ export const Event: MessageFns<Event> = {
             message.details = { $case: "secretDeleted", value: SecretChange.decode(reader, reader.uint32()) };
             continue;
           }
+          case 57: {
+            if (tag !== 458) {
+              break;
+            }
+
+            message.details = { $case: "operatorAdded", value: OperatorAdded.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2987,6 +3032,12 @@ export const Event: MessageFns<Event> = {
       case "secretDeleted": {
         if (object.details?.value !== undefined && object.details?.value !== null) {
           message.details = { $case: "secretDeleted", value: SecretChange.fromPartial(object.details.value) };
+        }
+        break;
+      }
+      case "operatorAdded": {
+        if (object.details?.value !== undefined && object.details?.value !== null) {
+          message.details = { $case: "operatorAdded", value: OperatorAdded.fromPartial(object.details.value) };
         }
         break;
       }
@@ -5292,6 +5343,109 @@ export const EnrolmentOpened: MessageFns<EnrolmentOpened> = {
   },
 };
 
+function createBaseOperatorAdded(): OperatorAdded {
+  return { by: "", holder: "", role: "", keyHash: "", expiresAt: undefined };
+}
+
+export const OperatorAdded: MessageFns<OperatorAdded> = {
+  encode(message: OperatorAdded, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.by !== undefined && message.by !== "") {
+      writer.uint32(10).string(message.by);
+    }
+    if (message.holder !== undefined && message.holder !== "") {
+      writer.uint32(18).string(message.holder);
+    }
+    if (message.role !== undefined && message.role !== "") {
+      writer.uint32(26).string(message.role);
+    }
+    if (message.keyHash !== undefined && message.keyHash !== "") {
+      writer.uint32(34).string(message.keyHash);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): OperatorAdded {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseOperatorAdded();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.by = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.holder = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.role = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.keyHash = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<OperatorAdded>): OperatorAdded {
+    return OperatorAdded.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<OperatorAdded>): OperatorAdded {
+    const message = createBaseOperatorAdded();
+    message.by = object.by ?? "";
+    message.holder = object.holder ?? "";
+    message.role = object.role ?? "";
+    message.keyHash = object.keyHash ?? "";
+    message.expiresAt = object.expiresAt ?? undefined;
+    return message;
+  },
+};
+
 function createBaseOperatorRevoked(): OperatorRevoked {
   return { by: "", holder: "", keyHash: "" };
 }
@@ -6374,7 +6528,7 @@ export const SecretChange: MessageFns<SecretChange> = {
 };
 
 function createBaseTokenIssued(): TokenIssued {
-  return { by: "", fingerprint: "" };
+  return { by: "", fingerprint: "", identities: [], uses: undefined, expiresAt: undefined };
 }
 
 export const TokenIssued: MessageFns<TokenIssued> = {
@@ -6384,6 +6538,15 @@ export const TokenIssued: MessageFns<TokenIssued> = {
     }
     if (message.fingerprint !== undefined && message.fingerprint !== "") {
       writer.uint32(18).string(message.fingerprint);
+    }
+    for (const v of message.identities ?? []) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.uses !== undefined) {
+      writer.uint32(32).uint32(message.uses);
+    }
+    if (message.expiresAt !== undefined) {
+      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -6417,6 +6580,30 @@ export const TokenIssued: MessageFns<TokenIssued> = {
             message.fingerprint = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.identities.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.uses = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6436,6 +6623,9 @@ export const TokenIssued: MessageFns<TokenIssued> = {
     const message = createBaseTokenIssued();
     message.by = object.by ?? "";
     message.fingerprint = object.fingerprint ?? "";
+    message.identities = object.identities?.map((e) => e) || [];
+    message.uses = object.uses ?? undefined;
+    message.expiresAt = object.expiresAt ?? undefined;
     return message;
   },
 };

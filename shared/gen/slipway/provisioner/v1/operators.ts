@@ -899,9 +899,9 @@ export const OperatorServiceService = {
     responseDeserialize: (value: Buffer): ListOperatorsResponse => ListOperatorsResponse.decode(value),
   },
   /**
-   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
-   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
-   * FAILED_PRECONDITION and the reason TLS_OFF.
+   * Adds certificates to that list before their first call, with an OPERATOR_ADDED event for each new one. It grants no
+   * access, and is idempotent. Requires the operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they
+   * are not stored yet, or with FAILED_PRECONDITION and the reason TLS_OFF.
    */
   recordOperators: {
     path: "/slipway.provisioner.v1.OperatorService/RecordOperators" as const,
@@ -932,9 +932,9 @@ export interface OperatorServiceServer extends UntypedServiceImplementation {
    */
   listOperators: handleUnaryCall<ListOperatorsRequest, ListOperatorsResponse>;
   /**
-   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
-   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
-   * FAILED_PRECONDITION and the reason TLS_OFF.
+   * Adds certificates to that list before their first call, with an OPERATOR_ADDED event for each new one. It grants no
+   * access, and is idempotent. Requires the operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they
+   * are not stored yet, or with FAILED_PRECONDITION and the reason TLS_OFF.
    */
   recordOperators: handleUnaryCall<RecordOperatorsRequest, RecordOperatorsResponse>;
 }
@@ -997,9 +997,9 @@ export interface OperatorServiceClient extends Client {
     callback: (error: ServiceError | null, response: ListOperatorsResponse) => void,
   ): ClientUnaryCall;
   /**
-   * Adds certificates to that list before their first call. It grants no access, and is idempotent. Requires the
-   * operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they are not stored yet, or with
-   * FAILED_PRECONDITION and the reason TLS_OFF.
+   * Adds certificates to that list before their first call, with an OPERATOR_ADDED event for each new one. It grants no
+   * access, and is idempotent. Requires the operator role. Fails with UNAVAILABLE and the reason STORE_UNAVAILABLE if they
+   * are not stored yet, or with FAILED_PRECONDITION and the reason TLS_OFF.
    */
   recordOperators(
     request: RecordOperatorsRequest,

@@ -79,6 +79,16 @@ export interface IssueTokenResponse {
   summary: TokenSummary | undefined;
 }
 
+/** The request for RecordToken. */
+export interface RecordTokenRequest {
+  /** The token in compact form. It is not stored. */
+  token: string;
+}
+
+/** The result of RecordToken. */
+export interface RecordTokenResponse {
+}
+
 /** The request for ListTokens. */
 export interface ListTokensRequest {
   /** Selects the fingerprints that start with these hex digits. Empty selects all. */
@@ -101,9 +111,9 @@ export interface ListTokensResponse {
 export interface TokenSummary {
   /** The SHA-256 of the token's header and claims, in lower-case hex, as in revoked_tokens. */
   fingerprint: string;
-  /** The name of the admin who requested it. */
+  /** The name of the caller who requested or recorded it. */
   issuedBy: string;
-  /** Unset if the token was signed elsewhere, or if only its revocation is still stored. */
+  /** When it was issued or recorded. Unset if only its revocation is stored. */
   issuedAt:
     | Date
     | undefined;
@@ -111,7 +121,7 @@ export interface TokenSummary {
   expiresAt:
     | Date
     | undefined;
-  /** How many nodes it may enrol. 0 for a join token without that limit. */
+  /** How many nodes it may enrol. 0 if it has no such limit. */
   uses: number;
   /** How many of the uses are spent. */
   usesSpent: number;
@@ -564,6 +574,104 @@ export const IssueTokenResponse: MessageFns<IssueTokenResponse> = {
     message.summary = (object.summary !== undefined && object.summary !== null)
       ? TokenSummary.fromPartial(object.summary)
       : undefined;
+    return message;
+  },
+};
+
+function createBaseRecordTokenRequest(): RecordTokenRequest {
+  return { token: "" };
+}
+
+export const RecordTokenRequest: MessageFns<RecordTokenRequest> = {
+  encode(message: RecordTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.token !== undefined && message.token !== "") {
+      writer.uint32(10).string(message.token);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordTokenRequest {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordTokenRequest();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.token = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordTokenRequest>): RecordTokenRequest {
+    return RecordTokenRequest.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RecordTokenRequest>): RecordTokenRequest {
+    const message = createBaseRecordTokenRequest();
+    message.token = object.token ?? "";
+    return message;
+  },
+};
+
+function createBaseRecordTokenResponse(): RecordTokenResponse {
+  return {};
+}
+
+export const RecordTokenResponse: MessageFns<RecordTokenResponse> = {
+  encode(_: RecordTokenResponse, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RecordTokenResponse {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRecordTokenResponse();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RecordTokenResponse>): RecordTokenResponse {
+    return RecordTokenResponse.fromPartial(base ?? {});
+  },
+  fromPartial(_: DeepPartial<RecordTokenResponse>): RecordTokenResponse {
+    const message = createBaseRecordTokenResponse();
     return message;
   },
 };
@@ -1051,7 +1159,7 @@ export const RevokeTokensResponse: MessageFns<RevokeTokensResponse> = {
   },
 };
 
-/** Served by the provisioner. GetJoinRule requires the operator role, and every other RPC the admin role. */
+/** Served by the provisioner. GetJoinRule and RecordToken require the operator role, and every other RPC the admin role. */
 export type TokenServiceService = typeof TokenServiceService;
 export const TokenServiceService = {
   /** Returns the settings that a new node needs beside its token. */
@@ -1092,7 +1200,21 @@ export const TokenServiceService = {
     responseSerialize: (value: IssueTokenResponse): Buffer => Buffer.from(IssueTokenResponse.encode(value).finish()),
     responseDeserialize: (value: Buffer): IssueTokenResponse => IssueTokenResponse.decode(value),
   },
-  /** Lists the tokens that IssueToken has signed, until a day after their expiry, and those that RevokeTokens has revoked. */
+  /**
+   * Adds a token that was signed with the site's key to the list, with a TOKEN_ISSUED event. It grants no access, and is
+   * idempotent. Fails with INVALID_ARGUMENT if the site would not accept the token, or with RESOURCE_EXHAUSTED and the
+   * reason TOKENS_LIMIT.
+   */
+  recordToken: {
+    path: "/slipway.provisioner.v1.TokenService/RecordToken" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: RecordTokenRequest): Buffer => Buffer.from(RecordTokenRequest.encode(value).finish()),
+    requestDeserialize: (value: Buffer): RecordTokenRequest => RecordTokenRequest.decode(value),
+    responseSerialize: (value: RecordTokenResponse): Buffer => Buffer.from(RecordTokenResponse.encode(value).finish()),
+    responseDeserialize: (value: Buffer): RecordTokenResponse => RecordTokenResponse.decode(value),
+  },
+  /** Lists the tokens of IssueToken and RecordToken, until a day after their expiry, and those that RevokeTokens has revoked. */
   listTokens: {
     path: "/slipway.provisioner.v1.TokenService/ListTokens" as const,
     requestStream: false as const,
@@ -1132,7 +1254,13 @@ export interface TokenServiceServer extends UntypedServiceImplementation {
    * FAILED_PRECONDITION and the reason CANNOT_SIGN, or with RESOURCE_EXHAUSTED and the reason TOKENS_LIMIT.
    */
   issueToken: handleUnaryCall<IssueTokenRequest, IssueTokenResponse>;
-  /** Lists the tokens that IssueToken has signed, until a day after their expiry, and those that RevokeTokens has revoked. */
+  /**
+   * Adds a token that was signed with the site's key to the list, with a TOKEN_ISSUED event. It grants no access, and is
+   * idempotent. Fails with INVALID_ARGUMENT if the site would not accept the token, or with RESOURCE_EXHAUSTED and the
+   * reason TOKENS_LIMIT.
+   */
+  recordToken: handleUnaryCall<RecordTokenRequest, RecordTokenResponse>;
+  /** Lists the tokens of IssueToken and RecordToken, until a day after their expiry, and those that RevokeTokens has revoked. */
   listTokens: handleUnaryCall<ListTokensRequest, ListTokensResponse>;
   /**
    * Permanently revokes tokens on all members and discovery instances, wherever they were signed. It is idempotent.
@@ -1197,7 +1325,27 @@ export interface TokenServiceClient extends Client {
     options: Partial<CallOptions>,
     callback: (error: ServiceError | null, response: IssueTokenResponse) => void,
   ): ClientUnaryCall;
-  /** Lists the tokens that IssueToken has signed, until a day after their expiry, and those that RevokeTokens has revoked. */
+  /**
+   * Adds a token that was signed with the site's key to the list, with a TOKEN_ISSUED event. It grants no access, and is
+   * idempotent. Fails with INVALID_ARGUMENT if the site would not accept the token, or with RESOURCE_EXHAUSTED and the
+   * reason TOKENS_LIMIT.
+   */
+  recordToken(
+    request: RecordTokenRequest,
+    callback: (error: ServiceError | null, response: RecordTokenResponse) => void,
+  ): ClientUnaryCall;
+  recordToken(
+    request: RecordTokenRequest,
+    metadata: Metadata,
+    callback: (error: ServiceError | null, response: RecordTokenResponse) => void,
+  ): ClientUnaryCall;
+  recordToken(
+    request: RecordTokenRequest,
+    metadata: Metadata,
+    options: Partial<CallOptions>,
+    callback: (error: ServiceError | null, response: RecordTokenResponse) => void,
+  ): ClientUnaryCall;
+  /** Lists the tokens of IssueToken and RecordToken, until a day after their expiry, and those that RevokeTokens has revoked. */
   listTokens(
     request: ListTokensRequest,
     callback: (error: ServiceError | null, response: ListTokensResponse) => void,

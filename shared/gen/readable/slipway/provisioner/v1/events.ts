@@ -131,7 +131,10 @@ export const EventType = {
    * the same `change`.
    */
   PROFILES_PUBLISHED: "PROFILES_PUBLISHED",
-  /** TOKEN_ISSUED - The provisioner signed a limited provisioning token for an admin. */
+  /**
+   * TOKEN_ISSUED - The provisioner signed a provisioning token for an admin, or a command reported one that it had signed with the
+   * site's key. Emitted once per token.
+   */
   TOKEN_ISSUED: "TOKEN_ISSUED",
   /** TOKEN_REVOKED - An admin revoked a provisioning token. */
   TOKEN_REVOKED: "TOKEN_REVOKED",
@@ -150,6 +153,8 @@ export const EventType = {
   SECRET_SET: "SECRET_SET",
   /** SECRET_DELETED - An admin deleted a stored secret, or one node's value of it. */
   SECRET_DELETED: "SECRET_DELETED",
+  /** OPERATOR_ADDED - The site recorded a new or renewed certificate of an admin, an operator or a viewer. Emitted once per certificate. */
+  OPERATOR_ADDED: "OPERATOR_ADDED",
   UNRECOGNIZED: "UNRECOGNIZED",
 } as const;
 
@@ -198,6 +203,7 @@ export namespace EventType {
   export type CHANGE_UNDONE = typeof EventType.CHANGE_UNDONE;
   export type SECRET_SET = typeof EventType.SECRET_SET;
   export type SECRET_DELETED = typeof EventType.SECRET_DELETED;
+  export type OPERATOR_ADDED = typeof EventType.OPERATOR_ADDED;
   export type UNRECOGNIZED = typeof EventType.UNRECOGNIZED;
 }
 
@@ -682,7 +688,11 @@ export interface Event {
     | SecretChange
     | undefined;
   /** Set if the type is SECRET_DELETED. */
-  secretDeleted?: SecretChange | undefined;
+  secretDeleted?:
+    | SecretChange
+    | undefined;
+  /** For OPERATOR_ADDED. */
+  operatorAdded?: OperatorAdded | undefined;
 }
 
 /** The part of a node's record that an inventory needs. The fields have the meaning that they have in NodeRecord. */
@@ -1052,6 +1062,23 @@ export interface EnrolmentOpened {
   by: string;
 }
 
+/** The site recorded a certificate that gives access. */
+export interface OperatorAdded {
+  /**
+   * The caller who reported it, as in OperatorCommand. It is "the site CA" if the provisioner found the certificate in
+   * the site's files, or at its first call.
+   */
+  by: string;
+  /** The certificate's common name. It may be empty. */
+  holder: string;
+  /** Its highest role: admin, operator or viewer. */
+  role: string;
+  /** The SHA-256 of the public key, in hex. */
+  keyHash: string;
+  /** The end of its validity. */
+  expiresAt?: Date | undefined;
+}
+
 /** The key of an operator or a viewer was revoked. Emitted again if the revocation is written back after a restore. */
 export interface OperatorRevoked {
   /** The caller's name, as in OperatorCommand. */
@@ -1217,6 +1244,14 @@ export interface TokenIssued {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
+  /** Globs for the identities that may use it. Empty allows all. */
+  identities: string[];
+  /** How many nodes it may enrol. Not set if it has no such limit. */
+  uses?:
+    | number
+    | undefined;
+  /** Not set if it never expires. */
+  expiresAt?: Date | undefined;
 }
 
 /** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */

@@ -61,6 +61,16 @@ export interface IssueTokenResponse {
   summary?: TokenSummary | undefined;
 }
 
+/** The request for RecordToken. */
+export interface RecordTokenRequest {
+  /** The token in compact form. It is not stored. */
+  token: string;
+}
+
+/** The result of RecordToken. */
+export interface RecordTokenResponse {
+}
+
 /** The request for ListTokens. */
 export interface ListTokensRequest {
   /** Selects the fingerprints that start with these hex digits. Empty selects all. */
@@ -83,9 +93,9 @@ export interface ListTokensResponse {
 export interface TokenSummary {
   /** The SHA-256 of the token's header and claims, in lower-case hex, as in revoked_tokens. */
   fingerprint: string;
-  /** The name of the admin who requested it. */
+  /** The name of the caller who requested or recorded it. */
   issuedBy: string;
-  /** Unset if the token was signed elsewhere, or if only its revocation is still stored. */
+  /** When it was issued or recorded. Unset if only its revocation is stored. */
   issuedAt?:
     | Date
     | undefined;
@@ -93,7 +103,7 @@ export interface TokenSummary {
   expiresAt?:
     | Date
     | undefined;
-  /** How many nodes it may enrol. 0 for a join token without that limit. */
+  /** How many nodes it may enrol. 0 if it has no such limit. */
   uses: number;
   /** How many of the uses are spent. */
   usesSpent: number;
