@@ -38,7 +38,7 @@ if __name__ == "__main__":
     # The loop ends when the provisioner closes standard input.
     for line in sys.stdin:
         request = json.loads(line)
-        # With the identity, the provisioner rejects a stray reply instead of applying it to another node.
+        # Each reply must name its node, so that a stray one cannot reach another node.
         reply = {"identity": request["identity"], **decide(request)}
         # Flush, or the reply stays in the buffer and the request times out.
         print(json.dumps(reply), flush=True)

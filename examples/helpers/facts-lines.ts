@@ -47,7 +47,7 @@ function decide(request: Request): Reply {
 // The loop ends when the provisioner closes standard input.
 for await (const line of createInterface({ input: process.stdin })) {
   const request: Request = JSON.parse(line);
-  // With the identity, the provisioner rejects a stray reply instead of applying it to another node.
+  // Each reply must name its node, so that a stray one cannot reach another node.
   const reply = { identity: request.identity, ...decide(request) };
   process.stdout.write(`${JSON.stringify(reply)}\n`);
 }

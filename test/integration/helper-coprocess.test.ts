@@ -194,7 +194,9 @@ test('interprets each reply vector as exec mode does', async () => {
      const { vectors } = JSON.parse(require('node:fs').readFileSync(${JSON.stringify(vectorsFile)}, 'utf8'));
      require('node:readline').createInterface({ input: process.stdin }).on('line', (line) => {
        const { name } = JSON.parse(JSON.parse(line).inventory).facts;
-       process.stdout.write(vectors.find((vector) => vector.name === name).stdout.replace(/\\n$/, '') + '\\n');
+       const { stdout } = vectors.find((vector) => vector.name === name);
+       const named = stdout.replace(/^[ \\t\\r\\n]*\\{(\\s*\\})?/, (_, end) => '{"identity":"n1.example.net"' + (end ?? ','));
+       process.stdout.write(named.replace(/\\n$/, '') + '\\n');
      });`,
   );
   const helper = harness.helper([script], { mode: 'persistent', log: silentLogger() });

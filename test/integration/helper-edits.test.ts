@@ -23,7 +23,7 @@ afterEach(() => harness.close());
 
 /** Returns a script that runs `work` for each request, and replies with its edition and its number of replies. */
 function script(edition: string, work = ':'): string {
-  return `#!/bin/sh\nn=0; while read -r line; do n=$((n + 1)); ${work}; echo "{\\"msg\\":\\"${edition} $n\\"}"; done\n`;
+  return `#!/bin/sh\nn=0; while read -r line; do n=$((n + 1)); ${work}; echo "{\\"identity\\":\\"n1.example.net\\",\\"msg\\":\\"${edition} $n\\"}"; done\n`;
 }
 
 function install(path: string, text: string): Promise<void> {
@@ -141,7 +141,10 @@ test('a request waits, outside its timeout, while the file is half written', asy
   await appendFile(file, text.slice(30));
   await clock.advance(500);
   await clock.advance(500);
-  expect(await result()).toEqual({ output: '{"msg":"new 1"}', end: { kind: 'ANSWERED' } });
+  expect(await result()).toEqual({
+    output: '{"identity":"n1.example.net","msg":"new 1"}',
+    end: { kind: 'ANSWERED' },
+  });
 });
 
 test('a file that keeps changing delays a request by only five seconds', async () => {
@@ -152,7 +155,7 @@ test('a file that keeps changing delays a request by only five seconds', async (
     await appendFile(file, '\n');
     await clock.advance(500);
   }
-  expect(await result()).toMatchObject({ output: '{"msg":"newer 1"}' });
+  expect(await result()).toMatchObject({ output: '{"identity":"n1.example.net","msg":"newer 1"}' });
 });
 
 test('a request that is cancelled during the wait ends at once', async () => {

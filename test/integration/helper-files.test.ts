@@ -3,9 +3,8 @@
 import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { maxFilesBytes } from '../../shared/model/node-files.ts';
-import { silentLogger } from '../../shared/telemetry/logger.ts';
 import { HelperHarness, inputOf } from './helper-support.ts';
 
 const { signal } = new AbortController();
@@ -25,7 +24,8 @@ async function helperPrinting(output: string | Buffer): Promise<[string]> {
 
 function replyWith(content: Buffer): string {
   const wrapped = content.toString('base64').replaceAll(/.{76}/g, '$&\n');
-  return JSON.stringify({ files: [{ path: '/big', encoding: 'base64', content: wrapped }] });
+  const files = [{ path: '/big', encoding: 'base64', content: wrapped }];
+  return JSON.stringify({ identity: inputOf().identity, files });
 }
 
 describe.each(['exec', 'persistent'] as const)('helper_mode %s', (mode) => {
@@ -60,11 +60,7 @@ it('rejects text content that is not UTF-8', async () => {
   await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({ reason: 'HELPER_INVALID' });
 });
 
-it('logs one warning for repeated replies with files if features.files is off', async () => {
-  const log = silentLogger();
-  const warn = vi.spyOn(log, 'warn');
-  const helper = harness.helper(await helperPrinting(replyWith(Buffer.from('x'))), { log });
-  await helper.ask(inputOf(), signal);
-  expect((await helper.ask(inputOf(), signal)).files).toEqual([]);
-  expect(warn.mock.calls).toEqual([[expect.anything(), expect.stringContaining('features.files')]]);
+it('rejects a reply with files if features.files is off', async () => {
+  const helper = harness.helper(await helperPrinting(replyWith(Buffer.from('x'))));
+  await expect(helper.ask(inputOf(), signal)).rejects.toMatchObject({ reason: 'HELPER_INVALID' });
 });

@@ -27,9 +27,13 @@ interface Options {
   readonly concurrency?: number;
 }
 
+/** Defines the shell function `answer [MSG]`, which replies for the default input's node. */
+const shellAnswer = `answer() { printf '{"identity":"%s","msg":"%s"}\\n' ${inputOf().identity} "$1"; }`;
+
 /** Creates a persistent helper from a shell script. */
 async function persistent(body: string, options: Options = {}): Promise<SiteHelper> {
-  return harness.helper([await harness.script(body)], { mode: 'persistent', log: log(), ...options });
+  const script = await harness.script(`${shellAnswer}\n${body}`);
+  return harness.helper([script], { mode: 'persistent', log: log(), ...options });
 }
 
 /** Creates a persistent helper in Node. `body` handles `line`, the `n`th from 1, and can call `answer(reply)`. */
@@ -37,7 +41,8 @@ async function persistentNode(body: string, options: Options = {}): Promise<Site
   const script = await harness.script(
     `#!${process.execPath}
      let n = 0;
-     const answer = (reply) => process.stdout.write(JSON.stringify(reply) + '\\n');
+     const format = (reply) => JSON.stringify({ identity: '${inputOf().identity}', ...reply });
+     const answer = (reply) => process.stdout.write(format(reply) + '\\n');
      require('node:readline').createInterface({ input: process.stdin }).on('line', (line) => { n += 1; ${body} });`,
   );
   return harness.helper([script], { mode: 'persistent', log: log(), ...options });
@@ -52,7 +57,7 @@ function logged(level: string): Array<Record<string, unknown>> {
 }
 
 /** A script that replies to each line with its PID and its reply count. */
-const counting = `n=0; while read -r line; do n=$((n + 1)); echo "{\\"msg\\":\\"$$ $n\\"}"; done`;
+const counting = `n=0; while read -r line; do n=$((n + 1)); answer "$$ $n"; done`;
 
 /** Sends a request and parses the PID and reply count. */
 async function counted(helper: SiteHelper): Promise<{ pid: number; n: number }> {
@@ -107,10 +112,9 @@ describe('a working helper', () => {
   });
 
   test('gets one process per concurrent request, up to helper_concurrency', async () => {
-    const helper = await persistent(
-      `while read -r line; do sleep 0.05; echo "{\\"msg\\":\\"$$ 0\\"}"; done`,
-      { concurrency: 3 },
-    );
+    const helper = await persistent(`while read -r line; do sleep 0.05; answer "$$ 0"; done`, {
+      concurrency: 3,
+    });
     const alone = await counted(helper);
     expect(await counted(helper)).toEqual(alone);
     const answers = await Promise.all(Array.from({ length: 15 }, () => counted(helper)));
@@ -120,7 +124,7 @@ describe('a working helper', () => {
   });
 
   test('receives all of a large input and may reply with up to 8 MiB', async () => {
-    const pad = 8_388_608 - '{"msg":""}'.length;
+    const pad = 8_388_608 - '{"identity":"n1.example.net","msg":""}'.length;
     const helper = await persistentNode(
       `answer({ msg: n === 1 ? String(line.length) : 'x'.repeat(${pad} + n - 2) });`,
     );
@@ -137,7 +141,7 @@ describe('a working helper', () => {
   test('may write its reply in pieces and end it with CRLF', async () => {
     const helper = await persistent(
       `while read -r line; do
-         for piece in '{"ms' 'g":"' "$$" ' 0"}' '\\r' '\\n'; do sleep 0.01; printf "$piece"; done
+         for piece in '{"identity":"n1.example.net","ms' 'g":"' "$$" ' 0"}' '\\r' '\\n'; do sleep 0.01; printf "$piece"; done
        done`,
     );
     expect(await counted(helper)).toEqual(await counted(helper));
@@ -159,7 +163,7 @@ describe('a working helper', () => {
     const never = new AbortController().signal;
     const dryRun = await helper.dryRun(Buffer.from('{\n  "identity": "n1"\r\n}\n'), never);
     expect(dryRun).toMatchObject({
-      verdict: { kind: 'REPLY', text: `{"msg":"${pid} 2"}` },
+      verdict: { kind: 'REPLY', text: `{"identity":"n1.example.net","msg":"${pid} 2"}` },
       exitCode: undefined,
     });
     expect(await counted(helper)).toEqual({ pid, n: 3 });
@@ -167,7 +171,7 @@ describe('a working helper', () => {
 
   test('has its stderr logged separately for each request', async () => {
     const helper = await persistent(
-      `n=0; while read -r line; do n=$((n + 1)); echo "note $n" >&2; echo '{}'; done`,
+      `n=0; while read -r line; do n=$((n + 1)); echo "note $n" >&2; answer; done`,
     );
     await ask(helper);
     await ask(helper);
@@ -200,7 +204,7 @@ describe('a helper that replies', () => {
 
   test('with a number in place of a string is HELPER_INVALID and names the field', async () => {
     const helper = await persistent(
-      `while read -r line; do echo '{"configuration":{"registerinterval":300}}'; done`,
+      `while read -r line; do echo '{"identity":"n1.example.net","configuration":{"registerinterval":300}}'; done`,
     );
     expect(await ask(helper)).toEqual({
       reason: 'HELPER_INVALID',
@@ -221,7 +225,7 @@ describe('a helper that replies', () => {
 
   test('with a trailing blank line succeeds but is replaced before the next node', async () => {
     const helper = await persistentNode(
-      `process.stdout.write(JSON.stringify({ msg: process.pid + ' ' + n }) + '\\n\\n');`,
+      `process.stdout.write(format({ msg: process.pid + ' ' + n }) + '\\n\\n');`,
     );
     const [first, second] = [await counted(helper), await counted(helper)];
     expect([first.n, second.n]).toEqual([1, 1]);
@@ -255,7 +259,7 @@ describe('a helper that replies', () => {
 describe('a helper that writes unsolicited output', () => {
   test('is replaced before the next node, with a warning', async () => {
     const helper = await persistent(
-      `read -r line; echo "{\\"msg\\":\\"$$ 1\\"}"; sleep 0.1; echo "by the way" >&2; echo '{"msg":"more"}'; sleep 600`,
+      `read -r line; answer "$$ 1"; sleep 0.1; echo "by the way" >&2; echo '{"msg":"more"}'; sleep 600`,
     );
     const first = await counted(helper);
     await untilNoProcesses();
@@ -271,7 +275,7 @@ describe('a helper that writes unsolicited output', () => {
   test('never has a reply applied to the wrong node', async () => {
     // The requests cycle through faults: a double reply, or an exit before, during or after the reply.
     const helper = await persistentNode(
-      `const reply = JSON.stringify({ msg: JSON.parse(JSON.parse(line).inventory).facts.role });
+      `const reply = format({ msg: JSON.parse(JSON.parse(line).inventory).facts.role });
        const faults = [
          () => process.stdout.write(reply + '\\n'),
          () => process.stdout.write(reply + '\\n' + reply + '\\n'),
@@ -295,7 +299,7 @@ describe('a helper that writes unsolicited output', () => {
   });
 });
 
-describe('a helper that includes the identity in its reply', () => {
+describe('the identity in a reply', () => {
   const named = (identity: string) => ({ ...inputOf(), identity: identity as Identity });
   /** A script body that replies with the node's identity, and repeats the reply after `ms` milliseconds. */
   const twice = (ms: string) =>
@@ -305,13 +309,13 @@ describe('a helper that includes the identity in its reply', () => {
      const late = ${ms};
      if (late > 0) setTimeout(answer, late, reply);`;
 
-  test('is reused', async () => {
-    const helper = await persistentNode(twice('0'));
-    const first = await counted(helper);
-    for (const n of [2, 3]) expect(await counted(helper)).toEqual({ pid: first.pid, n });
+  test('is required, and a process that omits it is replaced', async () => {
+    const helper = await persistent(`while read -r line; do echo '{}'; done`);
+    expect(await ask(helper)).toEqual({ reason: 'HELPER_INVALID', message: hint });
+    await untilNoProcesses();
   });
 
-  test('fails the next node and is replaced if it repeats a reply 100 ms late', async () => {
+  test('fails the next node and replaces the process if a reply is repeated 100 ms late', async () => {
     const helper = await persistentNode(
       `const { identity } = JSON.parse(line);
        const reply = { identity, msg: process.pid + ' ' + n, configuration: { identity } };
@@ -332,7 +336,7 @@ describe('a helper that includes the identity in its reply', () => {
     expect(logged('warn')).toEqual([]);
   });
 
-  test('never has a reply applied to the wrong node, however late it is repeated', async () => {
+  test('keeps a reply from the wrong node, however late it is repeated', async () => {
     const helper = await persistentNode(twice('[0, 1, 3, 8, 20][Number(identity.slice(1)) % 5]'), {
       concurrency: 3,
     });
@@ -347,7 +351,7 @@ describe('a helper that includes the identity in its reply', () => {
     expect(answers).toEqual(asked);
   });
 
-  test('has the identity checked in a dry run too', async () => {
+  test('is checked in a dry run too', async () => {
     const helper = await persistentNode(`answer({ identity: 'n1' });`);
     const never = new AbortController().signal;
     const { verdict } = await helper.dryRun(Buffer.from('{"identity":"n2"}'), never, 'n2' as Identity);
@@ -360,7 +364,7 @@ describe('a helper that includes the identity in its reply', () => {
 describe('a helper that does not reply', () => {
   test('in time is killed with its process group and replaced', async () => {
     const helper = await persistent(
-      `read -r line; echo "{\\"msg\\":\\"$$ 1\\"}"; read -r line; echo thinking >&2; sleep 600 & sleep 600`,
+      `read -r line; answer "$$ 1"; read -r line; echo thinking >&2; sleep 600 & sleep 600`,
       { timeoutMs: 2_500 },
     );
     const first = await counted(helper);
@@ -382,7 +386,7 @@ describe('a helper that does not reply', () => {
   });
 
   test('because it waits for EOF, as an exec helper does, fails with a hint about helper_mode', async () => {
-    const helper = await persistent(`cat >/dev/null; echo '{}'`, { timeoutMs: 400 });
+    const helper = await persistent(`cat >/dev/null; answer`, { timeoutMs: 400 });
     expect(await ask(helper)).toEqual({
       reason: 'HELPER_TIMEOUT',
       message: expect.stringMatching(/400ms.*helper_mode/),
@@ -392,7 +396,7 @@ describe('a helper that does not reply', () => {
 
   test('because it does not read its input does not block other requests', async () => {
     const helper = await persistent(
-      `if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600; fi; while read -r line; do echo '{}'; done`,
+      `if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600; fi; while read -r line; do answer; done`,
       { timeoutMs: 4_000, concurrency: 2 },
     );
     const stuck = ask(helper, inputOf(1_000_000));
@@ -404,7 +408,7 @@ describe('a helper that does not reply', () => {
 
   test('before its run is aborted is killed with its process group and replaced', async () => {
     const helper = await persistent(
-      `while read -r line; do if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600 & sleep 600; fi; echo '{}'; done`,
+      `while read -r line; do if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600 & sleep 600; fi; answer; done`,
     );
     const controller = new AbortController();
     const asked = ask(helper, inputOf(), controller.signal);
@@ -419,7 +423,7 @@ describe('a helper that does not reply', () => {
 
 describe('a helper that exits', () => {
   test('after some replies fails no node', async () => {
-    const helper = await persistent(`for n in 1 2; do read -r line; echo "{\\"msg\\":\\"$$ $n\\"}"; done`, {
+    const helper = await persistent(`for n in 1 2; do read -r line; answer "$$ $n"; done`, {
       concurrency: 2,
     });
     const answers = await Promise.all(Array.from({ length: 12 }, () => counted(helper)));
@@ -430,7 +434,7 @@ describe('a helper that exits', () => {
 
   test('while idle is replaced on demand, with a warning', async () => {
     const helper = await persistent(
-      `read -r line; echo "{\\"msg\\":\\"$$ 1\\"}"; sleep 0.1; echo "lost the database" >&2; exit 3`,
+      `read -r line; answer "$$ 1"; sleep 0.1; echo "lost the database" >&2; exit 3`,
     );
     const first = await counted(helper);
     await untilNoProcesses();
@@ -449,7 +453,7 @@ describe('a helper that exits', () => {
       `echo start >>"$FOLDER/starts"; n=0
        while read -r line; do
          case $line in *poison*) echo "cannot bear it" >&2; exit 4;; esac
-         n=$((n + 1)); echo "{\\"msg\\":\\"$$ $n\\"}"
+         n=$((n + 1)); answer "$$ $n"
        done`,
     );
     await counted(helper);
@@ -479,7 +483,7 @@ describe('a helper that exits', () => {
 
   test('in the middle of a reply is HELPER_EXIT and is not retried', async () => {
     const helper = await persistent(
-      `echo start >>"$FOLDER/starts"; read -r line; echo '{}'; read -r line; printf '{"msg":'; kill -SEGV $$`,
+      `echo start >>"$FOLDER/starts"; read -r line; answer; read -r line; printf '{"msg":'; kill -SEGV $$`,
     );
     await ask(helper);
     expect(await ask(helper)).toEqual({
@@ -529,7 +533,7 @@ describe('a helper that exits', () => {
 
 describe('a helper that closes', () => {
   test('stdin has its reply accepted and is then replaced', async () => {
-    const helper = await persistent(`read -r line; exec <&-; echo "{\\"msg\\":\\"$$ 1\\"}"; sleep 600`);
+    const helper = await persistent(`read -r line; exec <&-; answer "$$ 1"; sleep 600`);
     const [first, second] = [await counted(helper), await counted(helper)];
     expect(first.pid).not.toBe(second.pid);
     expect(await messages('warn', 1)).toEqual([expect.stringMatching(/standard input|stdin/)]);
@@ -556,7 +560,7 @@ describe('a helper that closes', () => {
 
 test('100 MB on stderr are not buffered, and the process is reused', async () => {
   const helper = await persistent(
-    `n=0; while read -r line; do n=$((n + 1)); head -c 100000000 /dev/zero >&2; echo "{\\"msg\\":\\"$$ $n\\"}"; done`,
+    `n=0; while read -r line; do n=$((n + 1)); head -c 100000000 /dev/zero >&2; answer "$$ $n"; done`,
   );
   const grown = await growthMb(async () => {
     const first = await counted(helper);
@@ -570,7 +574,7 @@ describe('shutdown', () => {
   test('closes stdin, then kills the processes that keep running', async () => {
     const helper = await persistent(
       `trap '' TERM INT HUP
-       while read -r line; do sleep 0.1; echo '{}'; done; echo bye >>"$FOLDER/ends"
+       while read -r line; do sleep 0.1; answer; done; echo bye >>"$FOLDER/ends"
        if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600 & sleep 600; fi`,
       { concurrency: 2 },
     );
@@ -599,7 +603,7 @@ describe('shutdown', () => {
     const script = await harness.script(
       state === 'busy'
         ? 'read -r line; sleep 600 & sleep 600'
-        : `read -r line; sleep 600 & echo '{}'; trap '' PIPE; sleep 600`,
+        : `${shellAnswer}; read -r line; sleep 600 & answer; trap '' PIPE; sleep 600`,
     );
     const program = fileURLToPath(new URL('./helper-service.ts', import.meta.url));
     const service = spawn(process.execPath, [program, script, 'persistent'], {
@@ -618,7 +622,7 @@ describe('shutdown', () => {
   });
 
   test('of the spawner ends idle helpers, which are then replaced', async () => {
-    const helper = await persistent(`read -r line; echo "{\\"msg\\":\\"$$ 1\\"}"; sleep 600 & sleep 600`);
+    const helper = await persistent(`read -r line; answer "$$ 1"; sleep 600 & sleep 600`);
     const first = await counted(helper);
     process.kill(await spawnerPid(), 'SIGKILL');
     await untilNoProcesses();
@@ -627,7 +631,7 @@ describe('shutdown', () => {
 
   test('of the spawner ends a busy helper, and the request is retried', async () => {
     const helper = await persistent(
-      `while read -r line; do if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600; fi; echo '{}'; done`,
+      `while read -r line; do if mkdir "$FOLDER/first" 2>/dev/null; then sleep 600; fi; answer; done`,
     );
     const asked = ask(helper);
     await untilSleeping(1);

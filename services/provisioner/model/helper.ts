@@ -76,8 +76,6 @@ export interface HelperReply {
   readonly files: readonly NodeFile[];
   /** Always empty if features.files is off. */
   readonly directories: readonly NodeDirectory[];
-  /** Set if the reply has `files` or `directories` although features.files is off. */
-  readonly filesIgnored?: true;
   /** Set if the helper was not called. See ProfileReply. */
   readonly profile?: { readonly name: string; readonly revision: string };
   /** Set if the reply defers the node because nothing can configure it. */
@@ -96,8 +94,6 @@ export interface HelperReply {
   readonly issueCertificate?: CertificateRequest;
   /** The settings for the agent itself, if there are any. */
   readonly managed?: ManagedSettings;
-  /** Describes each key that was ignored because of its type. */
-  readonly ignored?: readonly string[];
 }
 
 /** Claims that the helper requests for the server token. Absent claims take their defaults. */

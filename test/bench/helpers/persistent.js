@@ -4,5 +4,6 @@ import { createInterface } from 'node:readline';
 import { reply } from './reply.js';
 
 createInterface({ input: process.stdin }).on('line', (line) => {
-  process.stdout.write(`${JSON.stringify(reply(JSON.parse(line)))}\n`);
+  const request = JSON.parse(line);
+  process.stdout.write(`${JSON.stringify({ identity: request.identity, ...reply(request) })}\n`);
 });

@@ -6,4 +6,5 @@ import sys
 from reply import reply
 
 for line in sys.stdin:
-    print(json.dumps(reply(json.loads(line))), flush=True)
+    request = json.loads(line)
+    print(json.dumps({"identity": request["identity"], **reply(request)}), flush=True)

@@ -80,7 +80,7 @@ const protocolErrors = {
   INPUT_NOT_READ: `the helper answered before it had read its whole input; ${hint}`,
 } as const;
 
-/** Returns true if the reply was for another node, which means that the process is out of sync. */
+/** Returns true if the reply does not name its node, so that the process may be out of sync. */
 export function isWrongNodeError(error: unknown): boolean {
   return error instanceof HelperError && error.cause instanceof WrongNodeError;
 }

@@ -67,18 +67,6 @@ test("rejects a file at a certificate's path", () => {
   );
 });
 
-test('reads refuse, and ignores both keys if they have another type', () => {
-  expect(parseReply('{"refuse":true}').refuse).toBe(true);
-  expect(parseReply('{"refuse":false}')).toEqual(parseReply('{}'));
-  expect(parseReply('{"refuse":"no","issue_certificate":true}')).toEqual({
-    ...parseReply('{}'),
-    ignored: [
-      'refuse: expected true or false, got a string',
-      'issue_certificate: expected an object with tls or ssh, got true',
-    ],
-  });
-});
-
 test.each([
   [[{ cert_file: 'a' }], 'certificates[0]: needs directory, bundle, or both'],
   [[{ bundle: 'a', key_file: 'b' }], 'remove cert_file and key_file'],

@@ -32,11 +32,12 @@ export const certificateKeys: Readonly<Record<'request' | 'tls' | 'ssh', readonl
 };
 
 /**
- * Returns undefined if the object requests no certificate.
+ * Returns undefined if the field is absent, or requests no certificate.
  *
  * @throws FieldError for the first invalid field
  */
-export function readCertificateRequest(field: Field): CertificateRequest | undefined {
+export function readCertificateRequest(field: Field | undefined): CertificateRequest | undefined {
+  if (field === undefined) return undefined;
   const fields = fieldsOf(field, certificateKeys.request, 'an object with tls or ssh');
   const single = fields.get('tls');
   if (single?.value.type === 'array')

@@ -59,8 +59,11 @@ test.each([
   expect(message).not.toContain('SECRET');
 });
 
-test.each([[[file]], ['text'], [{ a: 1 }]])('ignores %j if features.files is off', (files) => {
-  expect(parseReply(JSON.stringify({ files }))).toMatchObject({ files: [], filesIgnored: true });
+test.each(['files', 'directories'])('rejects %s without features.files, unless the list is empty', (key) => {
+  const entry = key === 'files' ? file : { path: '/srv' };
+  expect(() => parseReply(JSON.stringify({ [key]: [entry] }))).toThrow(`${key}: features.files is off`);
+  expect(() => parseReply(JSON.stringify({ [key]: 'text' }))).toThrow(HelperError);
+  expect(parseReply(JSON.stringify({ [key]: [] }))).toMatchObject({ files: [], directories: [] });
 });
 
 test('reads directories with the rules for files, but without content', () => {

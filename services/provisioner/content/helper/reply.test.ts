@@ -175,6 +175,27 @@ test.each([
   expect(errorOf(text)).toBe(message);
 });
 
+test.each([
+  [{ refuse: true, msg: 'm' }, true, 'm'],
+  [{ refuse: 'unknown', msg: 'm' }, true, 'unknown'],
+  [{ refuse: 'false' }, true, 'false'],
+  [{ refuse: '', msg: 'm' }, true, 'm'],
+  [{ refuse: false }, undefined, ''],
+])('reads the refusal in %j', (reply, refuse, msg) => {
+  expect(parseReply(JSON.stringify(reply))).toEqual({ ...emptyReply, refuse, msg });
+});
+
+test.each([
+  ['refuse', [0, 1, [], ['why'], {}]],
+  ['issue_certificate', [true, false, '', 'tls', 1, [], { tls: true }, { ssh: 'yes' }, { certificates: {} }]],
+  ['managed_agent', [true, false, '', 1, [], { services: [] }, { discovery: 1 }, { agent_release: '1.0.0' }]],
+])('rejects the whole reply if %s has the wrong type', (key, values) => {
+  for (const value of values)
+    expect(errorOf(JSON.stringify({ configuration: { a: 'b' }, [key]: value }))).toMatch(
+      new RegExp(`^${key}`),
+    );
+});
+
 test('a string that may be a secret is not quoted', () => {
   expect(errorOf('{"configuration":"hunter2"}')).not.toContain('hunter2');
   expect(errorOf('{"server_claims":"hunter2"}')).not.toContain('hunter2');
@@ -206,12 +227,15 @@ test('a lone surrogate becomes a replacement character', () => {
   );
 });
 
+const unnamed =
+  'identity: with helper_mode: persistent, each answer must repeat the "identity" of its request as a string';
+
 test.each([
   ['{"identity":"n1.example.net"}', undefined],
   ['{"Identity":"N1.Example.NET"}', undefined],
   ['{"identity":"n2.example.net","IDENTITY":"n1.example.net"}', undefined],
-  ['{"identity":null}', undefined],
-  ['{}', undefined],
+  ['{"identity":null}', unnamed],
+  ['{}', unnamed],
   [
     '{"identity":"N2.example.net"}',
     'identity: the answer is for n2.example.net, and n1.example.net was asked about',
@@ -225,10 +249,10 @@ test.each([
     'identity: the answer is for an invalid identity, and n1.example.net was asked about',
   ],
   ['{"identity":""}', 'identity: the answer is for an invalid identity, and n1.example.net was asked about'],
-  ['{"identity":7}', 'identity: expected a string, got the number 7'],
+  ['{"identity":7}', unnamed],
   // The identity error takes precedence over other errors.
   ['{"msg":1,"identity":"n2"}', 'identity: the answer is for n2, and n1.example.net was asked about'],
-])('requires the identity, if present, to match the input: %s', (text, message) => {
+])('requires the identity to match the input: %s', (text, message) => {
   const read = () => parseReply(text, { expectedIdentity: 'n1.example.net' as Identity });
   if (message === undefined) expect(read()).toEqual(emptyReply);
   else expect(read).toThrow(expect.objectContaining({ reason: 'HELPER_INVALID', message }));

@@ -26,18 +26,13 @@ import { JsonError, parseJson, toPlain } from './json.ts';
 import { checkCertificateFiles, readCertificateRequest } from './reply-certificates.ts';
 import { readFiles } from './reply-files.ts';
 
-/** The reply's `identity` differs from the identity in the input. */
-export class WrongNodeError extends FieldError {
-  constructor(path: string, actual: string, expectedIdentity: Identity) {
-    const shown = parseIdentity(actual) ?? 'an invalid identity';
-    super(`${path}: the answer is for ${shown}, and ${expectedIdentity} was asked about`);
-  }
-}
+/** The reply's `identity` is missing, or differs from the identity in the input. */
+export class WrongNodeError extends FieldError {}
 
 export interface ReplyOptions {
-  /** The identity that was sent to a persistent helper. If set, a reply for another node is rejected. */
+  /** The identity that was sent to a persistent helper. If set, the reply must name it. */
   readonly expectedIdentity?: Identity | undefined;
-  /** The value of features.files. Default false, which ignores `files` and `directories` of any shape. */
+  /** The value of features.files. Default false, which rejects a reply with files or directories. */
   readonly filesEnabled?: boolean | undefined;
 }
 
@@ -56,7 +51,8 @@ export function parseReply(
     const fields = fixedKeys('', root.members);
     // Check the identity first: other errors are irrelevant in a reply for another node.
     if (expectedIdentity !== undefined) checkIdentity(fields.get('identity'), expectedIdentity);
-    const reply = readReply(fields, filesEnabled);
+    const reply = readReply(fields);
+    if (!filesEnabled) checkNoFiles(reply);
     checkCertificateFiles(reply);
     return reply;
   } catch (error) {
@@ -68,12 +64,26 @@ export function parseReply(
 }
 
 function checkIdentity(field: Field | undefined, expectedIdentity: Identity): void {
-  const actual = stringField(field);
-  if (field === undefined || actual === undefined || parseIdentity(actual) === expectedIdentity) return;
-  throw new WrongNodeError(field.path, actual, expectedIdentity);
+  if (field?.value.type !== 'string')
+    throw new WrongNodeError(
+      `identity: with helper_mode: persistent, each answer must repeat the "identity" of its request as a string`,
+    );
+  const actual = parseIdentity(field.value.value);
+  if (actual === expectedIdentity) return;
+  throw new WrongNodeError(
+    `${field.path}: the answer is for ${actual ?? 'an invalid identity'}, and ${expectedIdentity} was asked about`,
+  );
 }
 
-function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): HelperReply {
+function checkNoFiles({ files, directories }: HelperReply): void {
+  if (files.length === 0 && directories.length === 0) return;
+  const key = files.length > 0 ? 'files' : 'directories';
+  throw new FieldError(`${key}: features.files is off; turn it on, or remove the key from the reply`);
+}
+
+function readReply(fields: ReadonlyMap<string, Field>): HelperReply {
+  const issueCertificate = readCertificateRequest(fields.get('issue_certificate'));
+  const managed = readManaged(fields.get('managed_agent'));
   const serverClaims = readServerClaims(objectField(fields.get('server_claims')));
   return {
     defer: booleanField(fields.get('defer')) ?? false,
@@ -87,40 +97,28 @@ function readReply(fields: ReadonlyMap<string, Field>, filesEnabled: boolean): H
     configuration: stringMapField(fields.get('configuration')),
     actionPolicies: stringMapField(fields.get('action_policies')),
     opaPolicies: stringMapField(fields.get('opa_policies')),
-    ...(filesEnabled ? readFiles(fields) : { files: [], directories: [] }),
-    ...(!filesEnabled && (fields.has('files') || fields.has('directories')) && { filesIgnored: true }),
+    ...readFiles(fields),
     retryAfterMs: readRetryAfter(fields.get('retry_after')),
     ...(serverClaims && { serverClaims }),
-    ...readOptionalKeys(fields),
+    ...(issueCertificate && { issueCertificate }),
+    ...(managed && { managed }),
+    ...readRefusal(fields.get('refuse')),
   };
 }
 
-/** A helper may use these names for data of its own, so a value of another type is ignored with a warning. */
-function readOptionalKeys(
-  fields: ReadonlyMap<string, Field>,
-): Pick<HelperReply, 'refuse' | 'issueCertificate' | 'managed' | 'ignored'> {
-  const ignored: string[] = [];
-  const ofType = (key: string, type: Field['value']['type'], expected: string) => {
-    const field = fields.get(key);
-    if (field === undefined || field.value.type === type) return field;
-    ignored.push(mismatch(field, expected).message);
-    return undefined;
-  };
-  const refuse = booleanField(ofType('refuse', 'boolean', 'true or false'));
-  const request = ofType('issue_certificate', 'object', 'an object with tls or ssh');
-  const issueCertificate = request && readCertificateRequest(request);
-  const managed = readManaged(ofType('managed_agent', 'object', 'an object'));
-  return {
-    ...(managed && { managed }),
-    ...(refuse && { refuse }),
-    ...(issueCertificate && { issueCertificate }),
-    ...(ignored.length > 0 && { ignored }),
-  };
+/** Any text refuses, even an empty one, because a helper's reason can be empty by accident. A reason replaces `msg`. */
+function readRefusal(field: Field | undefined): Partial<Pick<HelperReply, 'refuse' | 'msg'>> {
+  if (field === undefined) return {};
+  const { value } = field;
+  if (value.type === 'boolean') return value.value ? { refuse: true } : {};
+  if (value.type !== 'string') throw mismatch(field, 'true, false or the reason as a string');
+  return value.value === '' ? { refuse: true } : { refuse: true, msg: value.value };
 }
 
 /** Returns undefined for settings that change nothing, so that every node accepts them. */
 function readManaged(field: Field | undefined): ManagedSettings | undefined {
   if (field === undefined) return undefined;
+  if (field.value.type !== 'object') throw mismatch(field, 'an object');
   // Many languages print null for a value that is not set.
   const json = JSON.stringify(toPlain(field.value), (_key, value: unknown) => value ?? undefined);
   const parsed = parseManagedSettings(JSON.parse(json));

@@ -189,10 +189,11 @@ test('sends a persistent helper one line per input and reports no exit code', as
 
 test.each([
   ['{"identity":"N1.example.net"}', true, undefined],
+  ['{}', false, 'HELPER_INVALID'],
   ['{', true, 'HELPER_INVALID'],
   ['', true, 'HELPER_EMPTY'],
   ['{"identity":"n2.example.net"}', false, 'HELPER_INVALID'],
-])('reuses a persistent process unless its answer is for another node: %s', async (line, fits, why) => {
+])('reuses a persistent process unless its answer may be for another node: %s', async (line, fits, why) => {
   const { helper, program, observed } = setUp(1, 'persistent');
   const pending = helper.ask(input, never).catch((error: unknown) => error);
   const runProgram = await program(1);
@@ -212,7 +213,7 @@ test('validates an answer and reuses the process even if the call was aborted', 
   const aborter = new AbortController();
   const pending = helper.ask(input, aborter.signal);
   const runProgram = await program(1);
-  runProgram.end({ kind: 'ANSWERED' }, '{}');
+  runProgram.end({ kind: 'ANSWERED' }, '{"identity":"n1.example.net"}');
   aborter.abort(new Error('superseded'));
   await expect(pending).rejects.toThrow('superseded');
   expect(runProgram.fits).toBe(true);

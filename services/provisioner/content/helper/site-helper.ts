@@ -52,8 +52,6 @@ interface Interpreted {
 /** If the spawner dies, its helpers are killed and each call is retried once. */
 const maxAttempts = 2;
 
-const filesWarningIntervalMs = 60_000;
-
 /**
  * Creates the helper and starts its spawner. A program that cannot be started is only logged, because a mount or a
  * package may provide it later. Until then, runs fail with HELPER_NOT_FOUND.
@@ -103,7 +101,6 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
   readonly #runner: ProgramRunner;
   readonly #slots: Semaphore;
   readonly #dryRunLock = new Semaphore(1);
-  #filesWarnedAt = Number.NEGATIVE_INFINITY;
 
   /** Use {@link createHelper}, except in tests that supply their own runner. */
   constructor(options: SiteHelperOptions, env: Readonly<Record<string, string>>, runner: ProgramRunner) {
@@ -165,7 +162,6 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
         this.#options.log.debug({ event: 'helper_stderr', ...fields }, 'helper stderr');
       }
       if ('error' in verdict) throw verdict.error;
-      if (verdict.reply.filesIgnored) this.#warnFilesIgnored(input.identity);
       return verdict.reply;
     } catch (error) {
       if (error instanceof HelperError) reason = error.reason;
@@ -174,16 +170,6 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
       span?.end({}, signal.aborted ? 'CANCELLED' : reason);
       if (!signal.aborted) observe?.({ durationMs: clock.monotonic() - startedAt, reason });
     }
-  }
-
-  #warnFilesIgnored(identity: Identity): void {
-    const { clock, log } = this.#options;
-    if (clock.monotonic() - this.#filesWarnedAt < filesWarningIntervalMs) return;
-    this.#filesWarnedAt = clock.monotonic();
-    log.warn(
-      { event: 'helper_files_ignored', identity },
-      'ignoring the files that the helper returned; set features.files to send them',
-    );
   }
 
   async #executeDryRun(
@@ -237,7 +223,7 @@ export class SiteHelper implements Helper, HelperDryRunner, AsyncDisposable {
     }
   }
 
-  /** Interprets the result, then releases a persistent process for reuse unless it replied for another node. */
+  /** Interprets the result, then releases a persistent process for reuse unless its reply may be for another node. */
   async #interpretAndRelease(
     result: ProgramResult,
     expectedIdentity: Identity | undefined,

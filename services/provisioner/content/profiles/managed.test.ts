@@ -88,9 +88,7 @@ test.each([
 
 test("a helper's own keys of the same names are ignored, and so are empty settings", () => {
   const managedOf = (reply: object) => parseReply(JSON.stringify(reply)).managed;
-  expect(
-    managedOf({ services: { a: { paths: ['/a'] } }, discovery: 'a', managed_agent: true }),
-  ).toBeUndefined();
+  expect(managedOf({ services: { a: { paths: ['/a'] } }, discovery: 'a' })).toBeUndefined();
   expect(managedOf({ managed_agent: { services: {}, discovery: null } })).toBeUndefined();
   expect(managedOf({ managed_agent: { discovery: 'a' } })).toEqual({ discovery: ['a:7410'] });
   expect(() => managedOf({ managed_agent: { managed: true } })).toThrow(

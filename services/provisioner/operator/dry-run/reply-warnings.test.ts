@@ -72,10 +72,3 @@ test('limits the number of warnings', () => {
   expect(found).toHaveLength(51);
   expect(found.at(-1)).toBe('and 20 more');
 });
-
-test('warns that files are ignored if features.files is off', () => {
-  const text = '{"files":7,"configuration":{"a":"b"}}';
-  expect(replyWarnings(text, parseReply(text), { features })).toEqual([
-    expect.stringContaining('features.files'),
-  ]);
-});

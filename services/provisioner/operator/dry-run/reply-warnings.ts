@@ -91,7 +91,7 @@ function keyWarnings(path: string, shown: string, members: readonly JsonMember[]
 
 function ineffectiveKeyWarnings(reply: HelperReply, features: RunFeatures): string[] {
   const { refuse, defer, shutdown, msg, retryAfterMs, upgrade, serverClaims } = reply;
-  const warnings = (reply.ignored ?? []).map((problem) => `${problem}; the key is ignored`);
+  const warnings: string[] = [];
   if (refuse && (defer || shutdown)) warnings.push('refuse: takes precedence over defer and shutdown');
   if (refuse && msg === '') warnings.push('msg: gives no reason for the refusal');
   if (defer && shutdown) warnings.push('shutdown: is ignored because defer takes precedence');
@@ -103,6 +103,5 @@ function ineffectiveKeyWarnings(reply: HelperReply, features: RunFeatures): stri
   if (serverClaims !== undefined && !features.ed25519) {
     warnings.push('server_claims: is ignored because features.ed25519 is off');
   }
-  if (reply.filesIgnored) warnings.push('files: is ignored because features.files is off');
   return warnings;
 }

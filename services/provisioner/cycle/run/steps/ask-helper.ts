@@ -65,10 +65,6 @@ export async function askHelper(run: RunContext, profilesOnly = false): Promise<
   cancellation.markHelperDone();
   // A profile's reply counts too, so that a failing fallback helper does not hold up the nodes that do not need it.
   breaker.answered();
-  for (const problem of run.reply.ignored ?? []) {
-    const fields = { event: 'helper_key_ignored', identity: run.task.node.identity, run_id: runId };
-    run.log.warn(fields, `ignoring a key of the helper's reply: ${problem}`);
-  }
   run.ignoredUpgrades?.observe(run, run.reply);
   if (run.reply.refuse && usesNodeKey(run)) await run.bindings?.withdraw(required(run.node, 'the node'));
   return decided(run.reply);
