@@ -47,7 +47,7 @@ test('the members of a restored cluster keep working through a failover', { time
   const reopen = async () => {
     await hasProblems(['ENROLMENT_CLOSED']);
     await apply();
-    await ok('identity', 'open');
+    await ok('identity', 'open', '--yes');
     await hasProblems([]);
     await site.renews('real');
   };

@@ -104,7 +104,9 @@ async function renewAfterRestore({ expect, onTestFinished }: TestContext, mode: 
     'unreleased',
     'unreleased',
   ]);
-  expect(await site.run('identity', 'open')).toContain('slipway update updated.test Enrolment is open');
+  expect(await site.run('identity', 'open', '--yes')).toContain(
+    'slipway update updated.test Enrolment is open',
+  );
   await updated.update();
   for (const node of nodes) {
     await node.becomes('CURRENT');

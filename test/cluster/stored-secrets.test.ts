@@ -82,7 +82,7 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
   const receives = (name: string, text: string) => expect.poll(() => fileOf(name), patiently).toBe(text);
 
   const stop = await start();
-  await ok('identity', 'open');
+  await ok('identity', 'open', '--yes');
   const accessFile = join(root, 'deployer.json');
   await ok('operator', 'add', 'deployer', '--admin', '--site', site.site, '--output', accessFile);
   await admin('context', 'import', accessFile);
@@ -162,7 +162,7 @@ test('an admin sets, rotates and deletes secrets, which survive a restore and le
   expect(outputs.join()).not.toContain('old values');
   await apply('v2');
   expect(outputs.at(-1)).toContain('its secrets can have old values');
-  expect(await ok('identity', 'open')).toContain('slipway secret set NAME');
+  expect(await ok('identity', 'open', '--yes')).toContain('slipway secret set NAME');
   await hasProblems([]);
   expect(JSON.parse(await admin('secret', 'list', '--json')).secrets).toMatchObject([
     { name: 'own', stored: true, nodes: 2, setBy: 'deployer', problem: '' },

@@ -22,7 +22,9 @@ const patiently = { timeout: 240_000, interval: 1_000 };
 
 const readme = block('README', '--compose');
 const releaseCommand = block('deploy', 'npm run package').trim();
-const readmeOnFreePorts = () => onFreePorts(readme, '/srv/site', '/srv/config');
+/** The commands run without a terminal, so --yes stands for the reader's answer. */
+const agreeing = (commands: string) => commands.replace('identity open', 'identity open --yes');
+const readmeOnFreePorts = () => onFreePorts(agreeing(readme), '/srv/site', '/srv/config');
 const name = 'web-2.example.net';
 
 function newHost(compose: string) {
@@ -210,6 +212,7 @@ describeWithCompose('a site in two containers', 'every', (command) => {
     expect(await problems()).toMatchObject([
       { advice: expect.stringMatching(/identity open.*slipway restore/) },
     ]);
+    await expect(run(block('deploy', 'identity open'))).rejects.toMatchObject({ code: 2 });
     const switchOffAgain = boot(root, userData, clock, name);
     await expect
       .poll(problems, patiently)
@@ -225,7 +228,7 @@ describeWithCompose('a site in two containers', 'every', (command) => {
     await expect.poll(refusals, patiently).toContain('KEY_MISMATCH');
     await renewal(second);
     expect(await problems()).toMatchObject([{ kind: 'ENROLMENT_CLOSED' }]);
-    await run(`slipway apply --yes; ${block('deploy', 'identity open')}`);
+    await run(`slipway apply --yes; ${agreeing(block('deploy', 'identity open'))}`);
     expect(await problems()).toEqual([]);
     expect(existsSync(join(stranger, 'node/tls'))).toBe(false);
     // Another new volume must not receive the store of this restore.

@@ -35,5 +35,5 @@ test('a node renews after its site is restored, while enrolment is closed', {
   for (const service of ['discovery', 'provisioner']) startService(service, target);
   await shows(/STORE_EXPORTED.*UPDATE_CONFIRMED/s, 'events', '--earliest', '--json');
   expect(readFileSync(join(root, 'node/tls/cert.pem'), 'utf8')).toContain('CERTIFICATE');
-  expect(await ok('identity', 'open', '--json')).toContain('true');
+  expect(await ok('identity', 'open', '--yes', '--json')).toContain('true');
 });

@@ -118,7 +118,7 @@ test('merges reach the nodes in the order of their commits', { timeout: 400_000 
   writeFileSync(join(site.site, 'secrets/password'), 'secret', { mode: 0o600 });
   site.start();
   await site.hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
-  await ok('identity', 'open');
+  await ok('identity', 'open', '--yes');
 
   const origin = Repository.create(filesFor(root));
   /** Returns the clone that the job of a new commit has. */

@@ -103,5 +103,5 @@ test('a copy changes neither its original nor a node, until it replaces the orig
   await apply();
   expect(role()).toBe('rehearsal');
   // The context from before the restore works too.
-  await ok('identity', 'open', '--context', 'prod');
+  await ok('identity', 'open', '--yes', '--context', 'prod');
 });

@@ -68,7 +68,7 @@ test('a store that is closed as a new one is no evidence, whether or not its pro
   expect(await run(...addEve)).toMatchObject(refused);
   const stop = await start(site);
   expect(await run(...addEve)).toMatchObject(refused);
-  await ok('identity', 'open', '--provisioner', address);
+  await ok('identity', 'open', '--yes', '--provisioner', address);
   expect(await run(...addEve)).toMatchObject(keptAdmin);
   await stop();
   expect(await run(...addEve)).toMatchObject(keptAdmin);
@@ -83,7 +83,7 @@ test('a restored store is no evidence until it is opened, whether or not its pro
   expect(await run(...addEve)).toMatchObject(refused);
   await start(site);
   expect(await run(...addEve)).toMatchObject(refused);
-  await ok('identity', 'open', '--provisioner', address);
+  await ok('identity', 'open', '--yes', '--provisioner', address);
   expect(await run(...addEve)).toMatchObject(keptAdmin);
 });
 
@@ -91,7 +91,7 @@ test('a copy of data_dir that is put back is no evidence, before or after its pr
   const { root, site, run, ok, addEve, address } = await adminSite();
   appendFileSync(join(site, 'provisioner.yaml'), 'empty_store: closed\n');
   const stop = await start(site);
-  await ok('identity', 'open', '--provisioner', address);
+  await ok('identity', 'open', '--yes', '--provisioner', address);
   await stop();
   cpSync(join(site, 'data'), join(root, 'copy'), { recursive: true });
   rmSync(join(site, 'data'), { recursive: true });

@@ -53,7 +53,7 @@ test('restore returns when the services answer, and init --force leaves enrolmen
     slipway restore /root/site.tar.gz /etc/slipway --systemd --force
     slipway identity list`);
   expect(await site.run(`${init} --force`)).not.toContain('identity open');
-  expect(await site.run('slipway identity open --keep-revision')).toMatch(
+  expect(await site.run('slipway identity open --keep-revision --yes')).toMatch(
     /was restored.*\nEnrolment is open\.$/s,
   );
 });

@@ -68,7 +68,7 @@ export class RunningSite {
     const { operator } = this;
     await operator.run(guide('helm install'));
     await this.cluster.sync();
-    await this.output('identity', 'open');
+    await this.output('identity', 'open', '--yes');
     operator.write('secrets/shared', 'for-all');
     for (const name of nodes) operator.write(`secrets/own/${name}`, `for-${name}`);
     await this.refreshSecrets();

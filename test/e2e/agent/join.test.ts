@@ -159,7 +159,7 @@ describe('a site with a join rule', { timeout: 180_000 }, () => {
     early.endpoint.mint = outage;
     late.endpoint.mint = outage;
     await site.restore(archive, [early, late]);
-    await site.run('identity', 'open');
+    await site.run('identity', 'open', '--yes');
 
     await renew(await early.start());
     await site.run('update', early.identity, '--force');

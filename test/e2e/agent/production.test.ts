@@ -36,7 +36,7 @@ test('a machine waits for its profile, and is then provisioned, updated and rene
   };
   const delivered = (name: string) => readFileSync(path(`node/${name}`), 'utf8');
 
-  await ok('identity', 'open');
+  await ok('identity', 'open', '--yes');
   await ok('apply', path('profiles.yaml'), '--yes');
   const userData = parse(await ok('user-data', '--provisioner', site.api));
   writeFileSync(path('node.jwt'), userData.write_files[0].content, { mode: 0o600 });

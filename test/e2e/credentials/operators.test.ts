@@ -61,7 +61,7 @@ test('an admin with only an access file removes a colleague and a node, and foll
   const { ok, hasProblems, shows, boot } = site;
   site.start();
   await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
-  await ok('identity', 'open');
+  await ok('identity', 'open', '--yes');
   mkdirSync(join(site.site, 'secrets/wg'), { recursive: true });
   writeFileSync(join(site.site, 'secrets/wg', nodeName), 'own value', { mode: 0o600 });
   const profile = {

@@ -91,7 +91,7 @@ export async function openWithNode(site: ProductionSite, env: Record<string, str
   const services = site.start(site.site, env);
   await hasProblems(['ENROLMENT_CLOSED', 'NO_REVISION']);
   await shows(/^Site \S+ is new.*slipway identity open.*slipway\s+restore.*slipway apply/s, 'status');
-  await ok('identity', 'open');
+  await ok('identity', 'open', '--yes');
   await apply();
   const userData = await ok('user-data', '--uses', '2');
   const agent = boot('real', userData);
@@ -144,7 +144,7 @@ export async function loseAndRestore(site: ProductionSite, loseStore: () => Prom
   start();
   await hasProblems(['ENROLMENT_CLOSED']);
   // The node is stopped, so "apply" would wait for it until the site is open.
-  expect(await ok('identity', 'open')).toMatch(/slipway apply\n.*Not heard from yet/s);
+  expect(await ok('identity', 'open', '--yes')).toMatch(/slipway apply\n.*Not heard from yet/s);
   await apply();
   await shows('KEY_MISMATCH', 'identity', 'pending', '--json');
   boot('real', userData);

@@ -496,7 +496,7 @@ export const cases: readonly FindingCase[] = [
       await site.run('update', node.identity);
       await restore(node.machine);
       await eventually('the report of the newer content', async () =>
-        (await site.run('identity', 'open')).includes(`slipway update ${node.identity}`),
+        (await site.run('identity', 'open', '--yes')).includes(`slipway update ${node.identity}`),
       );
       for (const command of ['update', 'reprovision'])
         expect(await site.cli(command, '--match', node.identity, '--force', '--yes')).toMatchObject({

@@ -55,7 +55,7 @@ async function setTargets({ site }: Scene, targets: readonly string[]): Promise<
   await site.startDiscovery();
 }
 
-const reopen: Step = (_, { site }) => site.run('identity', 'open');
+const reopen: Step = (_, { site }) => site.run('identity', 'open', '--yes');
 
 export const serviceCases: readonly FindingCase[] = [
   {

@@ -194,7 +194,7 @@ export function outageScenarios(scene: Scene): void {
     await site.confirmed('kept', before + 1);
     expect(waiting.hasDelivery).toBe(false);
 
-    expect(await site.run('identity', 'open')).toContain('Enrolment is open');
+    expect(await site.run('identity', 'open', '--yes')).toContain('Enrolment is open');
     await site.confirmed('waiting');
     expect(await site.client.openEnrolment()).toEqual({ wasClosed: false });
     await Promise.all([recent, approved, waiting].map((machine) => machine.stop()));
