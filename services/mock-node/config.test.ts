@@ -6,7 +6,7 @@ const insecure = ['--tls-mode', 'insecure'];
 
 function problemsOf(...args: string[]): string[] {
   try {
-    parseFlags(args, 'web-1.example.net');
+    parseFlags(['--ca=c', ...args], 'web-1.example.net');
     return [];
   } catch (error) {
     if (!(error instanceof FlagError)) throw error;
@@ -97,8 +97,8 @@ test('--help takes precedence over invalid flags', () => {
 });
 
 test('TLS is on unless it is explicitly disabled', () => {
-  expect(parseFlags([], 'a')?.tls).toBe(true);
-  expect(parseFlags(['--tls-mode=required'], 'a')?.tls).toBe(true);
+  expect(parseFlags(['--ca=c'], 'a')?.tls).toBe(true);
+  expect(parseFlags(['--ca=c', '--tls-mode=required'], 'a')?.tls).toBe(true);
   expect(parseFlags(insecure, 'a')?.tls).toBe(false);
   expect(problemsOf('--tls-mode', 'insecur')).toEqual([
     '--tls-mode insecur: expected required or insecure; did you mean insecure?',
@@ -116,7 +116,8 @@ test('credential flags are resolved to absolute paths', () => {
 });
 
 describe('a warning', () => {
-  const warningsFor = (...args: string[]) => warningsOf(parseFlags(args, 'a') ?? expect.fail());
+  const warningsFor = (...args: string[]) =>
+    warningsOf(parseFlags(['--no-node-key', ...args], 'a') ?? expect.fail());
 
   test('is given without TLS, and for flags that are then ignored', () => {
     const secret = '--secret-file=s';
@@ -192,10 +193,22 @@ describe('an error names its flag', () => {
   });
 });
 
-test('--node-key takes no value, and needs TLS and a source for the CA', () => {
-  expect(parseFlags(['--node-key', '--ca', 'ca.pem'], 'web-1')).toMatchObject({ nodeKey: true });
-  expect(problemsOf('--node-key', '--ca', 'ca.pem', ...insecure)).toEqual([
-    expect.stringContaining('needs TLS'),
-  ]);
-  expect(problemsOf('--node-key')).toEqual([expect.stringContaining('needs --ca or --discovery')]);
+describe('a node key', () => {
+  test.each([
+    [['--ca=c'], true],
+    [['--discovery=d:1'], true],
+    [['--ca=c', '--node-key'], true],
+    [['--no-node-key'], undefined],
+    [insecure, undefined],
+  ])('with %j is %s', (args, expected) => {
+    expect(parseFlags(args, 'web-1')?.nodeKey).toBe(expected);
+  });
+
+  test('needs TLS and a source for the CA', () => {
+    expect(problemsOf('--node-key', ...insecure)).toEqual([expect.stringContaining('needs TLS')]);
+    expect(problemsOf('--node-key', '--no-node-key')).toEqual([
+      expect.stringContaining('cannot be combined'),
+    ]);
+    expect(() => parseFlags([], 'web-1')).toThrow('pass --ca or --discovery, or --no-node-key');
+  });
 });

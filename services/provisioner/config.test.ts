@@ -2,7 +2,8 @@ import { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { availableParallelism, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { loadProvisionerConfig } from './config.ts';
+import { parse } from 'yaml';
+import { loadProvisionerConfig, readEnrolmentSettings } from './config.ts';
 
 let folder: string;
 
@@ -12,7 +13,10 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const minimal = 'tls: {mode: insecure}\ndiscovery: [10.0.0.1:7412]\nhelper: /usr/bin/helper --site "a b"\n';
+const bare = 'discovery: [10.0.0.1:7412]\nhelper: /usr/bin/helper --site "a b"\n';
+const secure = `${bare}tls: {cert: c, key: k, ca: a}\njwt_verify_cert: org\n`;
+const keyless = `${bare}tls: {mode: insecure}\n`;
+const minimal = `${keyless}jwt_verify_cert: org\n`;
 
 function load(yaml: string, env: NodeJS.ProcessEnv = {}) {
   const file = join(folder, 'provisioner.yaml');
@@ -31,7 +35,7 @@ function loadError(yaml: string, env: NodeJS.ProcessEnv = {}): string {
 
 describe("the provisioner's settings", () => {
   it('have the documented defaults', () => {
-    const { config } = load(minimal);
+    const { config } = load(secure);
     expect(config).toMatchObject({
       site: 'default',
       listen: '0.0.0.0:7420',
@@ -55,7 +59,16 @@ describe("the provisioner's settings", () => {
       helper_timeout: 10_000,
       helper_concurrency: 2 * availableParallelism(),
       helper_breaker: 20,
-      features: { jwt: false, ed25519: false, pki: false, upgrades: false, files: false },
+      features: { jwt: true, ed25519: false, pki: false, upgrades: false, files: false },
+      node_keys: 'required',
+      empty_store: 'closed',
+      keep_originals: true,
+      reconnect_timeout: 120_000,
+      update_catch_up: 30 * 86_400_000,
+      cert_allowed_names: [],
+      certificates: { require_server_auth: true },
+      backup_within: 2 * 86_400_000,
+      require_newer_commit: true,
       leader_election: false,
       cluster: { synchronous_failover: false },
       data_dir: '/var/lib/slipway',
@@ -65,8 +78,20 @@ describe("the provisioner's settings", () => {
     expect(config.confirm_timeout).toBeUndefined();
   });
 
-  it('leave the reconnect check off, and limit its time', () => {
-    expect(load(minimal).config.reconnect_timeout).toBe(0);
+  it.each([
+    [minimal, 'off', 'open'],
+    [`${secure}features: {jwt: false}`, 'off', 'open'],
+    [`${secure}features: {jwt: false, ed25519: true}\njwt_signing_key: k`, 'required', 'closed'],
+    [`${secure}node_keys: off`, 'off', 'open'],
+    [`${secure}node_keys: optional`, 'optional', 'closed'],
+    [`${secure}empty_store: open`, 'required', 'open'],
+  ])('turn a default off only with what it needs: %j', (yaml, nodeKeys, emptyStore) => {
+    const expected = { node_keys: nodeKeys, empty_store: emptyStore };
+    expect(load(yaml).config).toMatchObject(expected);
+    expect(readEnrolmentSettings(parse(yaml))).toEqual(expected);
+  });
+
+  it('limit the time of the reconnect check', () => {
     for (const value of ['10ms', '2h'])
       expect(() => load(`${minimal}reconnect_timeout: ${value}\n`)).toThrow(/reconnect_timeout/);
     const { warnings } = load(`${minimal}reconnect_timeout: 5m\nconfirm_timeout: 5m\n`);
@@ -103,9 +128,7 @@ describe("the provisioner's settings", () => {
   });
 
   it('turn on features.jwt if features.ed25519 is on', () => {
-    const { config } = load(
-      `${minimal}features: {ed25519: true}\njwt_verify_cert: org\njwt_signing_key: key\n`,
-    );
+    const { config } = load(`${minimal}features: {jwt: false, ed25519: true}\njwt_signing_key: key\n`);
     expect(config.features).toEqual({ jwt: true, ed25519: true, pki: false, upgrades: false, files: false });
     expect(config.jwt_signing_key).toBe(join(folder, 'key'));
   });
@@ -141,18 +164,29 @@ describe("the provisioner's settings", () => {
     ['a missing token file', `${minimal}token_file: b\n`, /token_file: .*b cannot be read/],
     ['a restart_splay above one hour', `${minimal}restart_splay: 2h\n`, /restart_splay: .*at most 1h/],
     [
-      'features.jwt without a verification key',
-      `${minimal}features: {jwt: true}\n`,
-      /jwt_verify_cert: is required: features.jwt/,
+      'a missing verification key',
+      keyless,
+      /jwt_verify_cert: is required: set it to the key .*, or set features.jwt to false/,
+    ],
+    ['node keys without TLS', `${minimal}node_keys: optional`, /node_keys: needs TLS/],
+    [
+      'a closed store without TLS',
+      `${minimal}empty_store: closed`,
+      /empty_store: needs node keys, which need TLS/,
+    ],
+    [
+      'a closed store without node keys',
+      `${secure}node_keys: off\nempty_store: closed`,
+      /empty_store: needs node keys; set/,
     ],
     [
       'features.ed25519 without a verification key',
-      `${minimal}features: {ed25519: true}\njwt_signing_key: k\n`,
-      /jwt_verify_cert: is required: features.ed25519, which turns features.jwt on/,
+      `${keyless}features: {ed25519: true}\njwt_signing_key: k\n`,
+      /jwt_verify_cert: is required: .* or set features.jwt and features.ed25519 to false/,
     ],
     [
       'features.ed25519 without a signing key',
-      `${minimal}features: {ed25519: true}\njwt_verify_cert: k\n`,
+      `${minimal}features: {ed25519: true}\n`,
       /jwt_signing_key: is required: features.ed25519/,
     ],
     [
@@ -167,13 +201,13 @@ describe("the provisioner's settings", () => {
   }
 
   it('accept features.ed25519 together with features.pki', () => {
-    const yaml = `${minimal}features: {ed25519: true, pki: true}\njwt_verify_cert: k\njwt_signing_key: k\n`;
+    const yaml = `${minimal}features: {ed25519: true, pki: true}\njwt_signing_key: k\n`;
     expect(load(yaml).config.features).toMatchObject({ ed25519: true, pki: true });
   });
 
   it('warn if certificates are issued without provisioning tokens', () => {
-    const pki = load(`${minimal}features: {pki: true}\n`).warnings.join('\n');
-    const both = load(`${minimal}features: {pki: true, jwt: true}\njwt_verify_cert: k\n`).warnings.join('\n');
+    const pki = load(`${minimal}features: {pki: true, jwt: false}\n`).warnings.join('\n');
+    const both = load(`${minimal}features: {pki: true}\n`).warnings.join('\n');
     expect([pki, both].map((text) => text.includes('features.jwt is off'))).toEqual([true, false]);
     expect(pki).not.toMatch(/are all off/);
   });
@@ -202,14 +236,13 @@ describe("the provisioner's settings", () => {
     );
   });
 
-  it('warn that an empty cert_deny_list does not mean the default', () => {
-    const { warnings } = load(`${minimal}features: {pki: true}\ncert_deny_list: []\n`);
-    expect(warnings.join('\n')).toMatch(/cert_deny_list is empty/);
+  it('take an empty cert_deny_list for the default one, as Choria does', () => {
+    expect(load(`${minimal}cert_deny_list: []\n`).config).toEqual(load(minimal).config);
   });
 
   it('warn about unsafe and ineffective settings', () => {
     const warnings = load(
-      `${minimal}cert_deny_list: [x]\njwt_verify_cert: k\njwt_signing_key: k\njwt_signing_token: t\nupgrades_repository: https://repo\nchoria_insecure: true\n`,
+      `${minimal}features: {jwt: false}\ncert_deny_list: [x]\njwt_signing_key: k\njwt_signing_token: t\nupgrades_repository: https://repo\nchoria_insecure: true\n`,
     ).warnings;
     expect(warnings.join('\n')).toMatch(/tls\.mode is insecure/);
     expect(warnings.join('\n')).toMatch(/ANY MACHINE THAT REPORTS AS A NODE GETS A CONFIGURATION/);
@@ -223,7 +256,8 @@ describe("the provisioner's settings", () => {
 });
 
 describe('the setting publish', () => {
-  const publishing = 'tls: {cert: c, key: keys/tls.pem, ca: a}\ndiscovery: d:7412\npublish: true\n';
+  const publishing =
+    'tls: {cert: c, key: keys/tls.pem, ca: a}\ndiscovery: d:7412\npublish: true\njwt_verify_cert: org\n';
 
   it('needs no helper, and overrides profiles with a warning', () => {
     const { config, warnings } = load(`${publishing}profiles: profiles.yaml\nsecrets_dir: secrets`);

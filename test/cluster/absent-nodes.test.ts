@@ -41,6 +41,7 @@ test(`updates the reachable ones of ${nodes} nodes, and the others when they ret
       listen: local(api),
       monitor_port: monitor,
       data_dir: name,
+      empty_store: 'open',
       profiles: `${name}-profiles.yaml`,
     };
     edit(name, 'old');

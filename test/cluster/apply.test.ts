@@ -38,7 +38,7 @@ async function startCluster() {
     const cluster = { name, url: database.url, lease: '5s' };
     site.configure(
       'provisioner',
-      { listen: `127.0.0.1:${ports[name]}`, data_dir: name, cluster, ...settings },
+      { listen: `127.0.0.1:${ports[name]}`, data_dir: name, empty_store: 'open', cluster, ...settings },
       name,
     );
     const program = site.service('provisioner', name);

@@ -25,7 +25,7 @@ test('three members enrol five of 100 machines with a five-use token although on
     const cluster = { name, url: database.url, lease: '5s' };
     site.configure(
       'provisioner',
-      { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name, cluster },
+      { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name, empty_store: 'open', cluster },
       name,
     );
     const program = site.service('provisioner', name);

@@ -21,7 +21,9 @@ test('refuses apply and user-data while a member lacks the rule, and shares the 
 }, async () => {
   const { url } = await postgres().createDatabase();
   const issuer = new LocalIssuer();
-  const site = await KeySite.prepare({ cluster: { name: 'a', url, lease: '5s' } }, ['--publish']);
+  const site = await KeySite.prepare({ empty_store: 'open', cluster: { name: 'a', url, lease: '5s' } }, [
+    '--publish',
+  ]);
   onTestFinished(({ task }) => site.close(task.result?.state === 'fail'));
   site.configure('provisioner', { join: [issuer.rule(site.path('keys.json'))] });
   const ports = await freePorts(['b']);

@@ -83,7 +83,12 @@ test('machines that wait for approval are posted once, and end once, without a l
   await site.startDiscovery();
   for (const name of ['a', 'b']) {
     const { api, monitor } = await freePorts(['api', 'monitor']);
-    const settings = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name };
+    const settings = {
+      listen: `127.0.0.1:${api}`,
+      monitor_port: monitor,
+      data_dir: name,
+      empty_store: 'open',
+    };
     site.configure('provisioner', { ...settings, cluster: { name, url } }, name);
     site.service('provisioner', name);
     site.connectTo(api);

@@ -19,7 +19,7 @@ function startMembers(site: KeySite, url: string): Promise<Program[]> {
   return Promise.all(
     names.map(async (name) => {
       const { api, monitor } = await freePorts(['api', 'monitor']);
-      const own = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name };
+      const own = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name, empty_store: 'open' };
       site.configure('provisioner', { ...own, cluster: { name, url, lease: '10s' } }, name);
       const program = site.service('provisioner', name);
       const owned = async () => (await scrape(monitor))?.sum('slipway_provisioner_cluster_partitions_owned');

@@ -62,7 +62,13 @@ async function startSite(route: Route) {
   const startMember = async (name: string) => {
     const { api, monitor } = await freePorts(['api', 'monitor']);
     const cluster = { name, url: database.url, lease: '5s' };
-    const own = { listen: `127.0.0.1:${api}`, monitor_port: monitor, data_dir: name, cluster };
+    const own = {
+      listen: `127.0.0.1:${api}`,
+      monitor_port: monitor,
+      data_dir: name,
+      empty_store: 'open',
+      cluster,
+    };
     site.configure('provisioner', own, name);
     const program = site.service('provisioner', name);
     const owned = async () => (await scrape(monitor))?.sum('slipway_provisioner_cluster_partitions_owned');

@@ -54,7 +54,7 @@ describe('names a port that is in use and exits with 1', () => {
 
   test('provisioner', async () => {
     const port = await listenAnywhere(createServer(), '127.0.0.1');
-    const text = `${insecure}listen: 127.0.0.1:${port}\ndiscovery: [127.0.0.1:7412]\nhelper: sh\ndata_dir: data\n`;
+    const text = `${insecure}listen: 127.0.0.1:${port}\ndiscovery: [127.0.0.1:7412]\nhelper: sh\ndata_dir: data\nfeatures: {jwt: false}\n`;
     expectRefusedPort(runWith('provisioner', { text }), `127.0.0.1:${port}`);
   });
 

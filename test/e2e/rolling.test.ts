@@ -93,7 +93,11 @@ test('reaches a keyless static target and a node that calls home', { timeout: 30
     discovery: { interval: '2s', targets: [`127.0.0.1:${port}`] },
     provisioner: { restart_splay: '0s' },
   });
-  await launchNode(stack, { identity: 'static.example.net', port });
+  await launchNode(stack, {
+    identity: 'static.example.net',
+    port,
+    flags: ['--ca', `${stack.trust?.certificates}/ca.pem`],
+  });
   await stack.startAll();
   await untilConfirmed(stack, 3);
   for (const [command, done] of [

@@ -119,7 +119,7 @@ test('all invalid faults are reported at startup', async () => {
     '--fault-file',
     '',
   ];
-  const parsed = () => parseFlags(flags, 'web-1');
+  const parsed = () => parseFlags(['--ca=c', ...flags], 'web-1');
   expect(parsed).toThrow(FlagError);
   expect(parsed).toThrow(/^--fault-file needs a path\n--fault "key:hnag": .*\n--fault "update:hang:7": .*$/);
   const path = faultFile('jwt:hang\n\nkey\n');

@@ -81,14 +81,16 @@ export interface AppOptions {
   readonly clock?: Clock;
 }
 
-/** Starts the mock node on a free port and waits for its nodes. TLS is off unless `flags` enables it. */
+/** Starts the mock node on a free port and waits for its nodes. TLS and node keys are off unless `flags` enables them. */
 export async function startMockNode({
   flags = [],
   log = silentLogger(),
   ...overrides
 }: AppOptions = {}): Promise<MockNodeApp & { readonly port: number }> {
   const defaults = ['--tls-mode=insecure', '--listen=0.0.0.0:0', '--start-within=0s', '--down-time=20ms'];
-  const config = parseFlags([...defaults, ...flags], 'web-1.example.net') ?? expect.fail('unexpected --help');
+  const key = flags.includes('--node-key') ? [] : ['--no-node-key'];
+  const config =
+    parseFlags([...defaults, ...key, ...flags], 'web-1.example.net') ?? expect.fail('unexpected --help');
   const app = await createApp(config, log, overrides);
   onTestFinished(() => app.stop());
   await expect.poll(() => app.swarm.started, pollOptions).toBe(true);

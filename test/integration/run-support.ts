@@ -51,7 +51,7 @@ export async function startNodes(
   await writeFile(secretFile, token ?? 's3cret\n');
   const trust =
     token === undefined ? `--tls-mode insecure --secret-file ${secretFile}` : `--jwt-file ${secretFile}`;
-  const words = `--listen 0.0.0.0:0 --nodes ${count} --dir ${dir} --start-within 0s ${trust} ${flags}`;
+  const words = `--listen 0.0.0.0:0 --nodes ${count} --dir ${dir} --start-within 0s --no-node-key ${trust} ${flags}`;
   const config = parseFlags(words.trim().split(' '), 'host');
   if (config === undefined) throw new Error('no configuration');
   const app = await createApp(config, silentLogger());

@@ -13,6 +13,7 @@ function file(text: string): string {
 }
 
 const insecure = 'tls: {mode: insecure}\n';
+const unverified = `${insecure}features: {jwt: false}\ndiscovery: [d:1]\n`;
 
 describe('slipway config check', () => {
   test('accepts a valid configuration and prints its warnings', async () => {
@@ -23,14 +24,14 @@ describe('slipway config check', () => {
   });
 
   test('warns, but succeeds, if the helper cannot be started', async () => {
-    const text = `${insecure}discovery: [d:1]\nhelper: no-such-helper.py --all\n`;
+    const text = `${unverified}helper: no-such-helper.py --all\n`;
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)]);
     expect(code).toBe(0);
     expect(err).toMatch(/^warning: helper .*no-such-helper\.py.*; runs will fail until it can be started$/m);
   });
 
   test('warns about a secret in the file only if git would commit it', async () => {
-    const plain = `${insecure}discovery: [d:1]\nhelper: sh\n`;
+    const plain = `${unverified}helper: sh\n`;
     const path = file(`${plain}token: s3cret\n`);
     const env = { PATH: process.env.PATH ?? '' };
     const git = (...args: string[]) =>
@@ -58,7 +59,7 @@ describe('slipway config check', () => {
   });
 
   test('warns about tracing variables that the start would ignore', async () => {
-    const text = `${insecure}discovery: [d:1]\nhelper: sh\ndata_dir: data\n`;
+    const text = `${unverified}helper: sh\ndata_dir: data\n`;
     const env = { OTEL_EXPORTER_OTLP_ENDPOINT: 'collector:4318' };
     const { code, err } = await slipway(['config', 'check', 'provisioner', file(text)], { env });
     expect(code).toBe(0);
@@ -66,7 +67,7 @@ describe('slipway config check', () => {
   });
 
   test.each(['events/data.mdb', 'nodes.journal'])('fails if %s cannot be opened', async (name) => {
-    const path = file(`${insecure}discovery: [d:1]\nhelper: sh\ndata_dir: data\n`);
+    const path = file(`${unverified}helper: sh\ndata_dir: data\n`);
     mkdirSync(join(path, '../data', name), { recursive: true });
     const { code, err } = await slipway(['config', 'check', 'provisioner', path]);
     expect(code).toBe(2);
@@ -84,7 +85,9 @@ describe('slipway config check', () => {
   });
 
   test('prints every problem with its path', async () => {
-    const path = file('tls: {mode: insecure}\nworkers: 0\nhlper: x\ndiscovery: [d:1]\n');
+    const path = file(
+      'tls: {mode: insecure}\nworkers: 0\nhlper: x\ndiscovery: [d:1]\nfeatures: {jwt: false}\n',
+    );
     const { code, out, err } = await slipway(['config', 'check', 'provisioner', path]);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(err).toContain(`3 problems in the configuration of provisioner (${path} and the environment):`);
@@ -118,7 +121,7 @@ describe('slipway config check', () => {
   });
 
   test('prints JSON with --json', async () => {
-    const argv = ['config', 'check', 'provisioner', file(`${insecure}discovery: [d:1]\n`), '--json'];
+    const argv = ['config', 'check', 'provisioner', file(`${unverified}`), '--json'];
     const { code, out } = await slipway(argv);
     expect(code).toBe(2);
     expect(JSON.parse(out)).toMatchObject({ ok: false, problems: [{ path: 'helper' }] });

@@ -10,7 +10,9 @@ import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 function exposed(settings: object, mode: number, env: NodeJS.ProcessEnv = {}): string[] {
   const file = join(testFolder(), 'slipway.yaml');
   const isAgent = 'proxy' in settings;
-  const base = isAgent ? { call_home: true } : { tls: { mode: 'insecure' }, helper: 'h' };
+  const base = isAgent
+    ? { call_home: true }
+    : { tls: { mode: 'insecure' }, helper: 'h', features: { jwt: false } };
   writeFileSync(file, stringify({ discovery: 'd:1', ...base, ...settings }));
   chmodSync(file, mode);
   const { warnings } = (isAgent ? loadAgentConfig : loadProvisionerConfig)({ file, env });

@@ -9,7 +9,7 @@ import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.t
 
 const required = {
   discovery: {},
-  provisioner: { discovery: 'd:1', helper: '/bin/sh', data_dir: 'data' },
+  provisioner: { discovery: 'd:1', helper: '/bin/sh', data_dir: 'data', features: '{jwt: false}' },
 };
 
 /** Writes a configuration whose values are YAML text, and other files beside it. */

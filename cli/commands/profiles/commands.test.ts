@@ -74,7 +74,7 @@ test('profiles render can give the node a TPM', async () => {
 
 test('config check needs profiles or a helper, and checks the profiles against the features', async () => {
   const check = (yaml: string, setting: string) => {
-    const settings = `tls: {mode: insecure}\ndiscovery: [d:1]\ndata_dir: data\n${setting}`;
+    const settings = `tls: {mode: insecure}\nfeatures: {jwt: false}\ndiscovery: [d:1]\ndata_dir: data\n${setting}`;
     return slipway([
       'config',
       'check',
@@ -152,7 +152,8 @@ test('a secret without a file may be stored, but only if the profiles are publis
 
 test('only profiles that are not published need secrets_dir', async () => {
   const yaml = oneProfile('secrets: [pw]', 'configuration: { k: "{{ secrets.pw }}" }');
-  const settings = 'tls: {mode: insecure}\ndiscovery: [d:1]\ndata_dir: data\nprofiles: profiles.yaml';
+  const settings =
+    'tls: {mode: insecure}\nfeatures: {jwt: false}\ndiscovery: [d:1]\ndata_dir: data\nprofiles: profiles.yaml';
   const file = writeProfiles(yaml, { settings });
   const accepted = [
     ['check', file, '--publish'],

@@ -114,12 +114,17 @@ export function swarmFlags({ options, ports, trust }: Layout): string[] {
     ...['--dir', nodesDirectory(options.directory)],
     ...(isEncrypted(options) ? [] : ['--tls-mode', 'insecure']),
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
-    ...(options.nodeKeys ? [] : ['--no-node-key']),
+    ...nodeKeyFlags(options),
     ...(sharesCertificate ? ['--share-certificate'] : []),
     ...['--monitor-host', '127.0.0.1'],
     ...['--monitor-port', String(ports.swarmMonitor)],
     ...(options.swarm ?? []),
   ];
+}
+
+/** Returns the flags that give mock nodes a node key only if the stack uses node keys. */
+export function nodeKeyFlags({ nodeKeys }: Pick<StackOptions, 'nodeKeys'>): string[] {
+  return nodeKeys ? [] : ['--no-node-key'];
 }
 
 function isEncrypted({ tls }: StackOptions): boolean {

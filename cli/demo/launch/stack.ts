@@ -67,6 +67,10 @@ export class Stack {
     return stack;
   }
 
+  get options(): StackOptions {
+    return this.#layout.options;
+  }
+
   /** The folder with the nodes' state, one subfolder per identity. */
   get nodesDirectory(): string {
     return nodesDirectory(this.directory);

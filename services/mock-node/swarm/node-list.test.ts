@@ -7,7 +7,7 @@ import { parseFlags } from '../config.ts';
 function parse(flag: string, text: string, ...others: string[]) {
   const path = join(temporaryDirectory(), 'file.json');
   writeFileSync(path, text);
-  return parseFlags([flag, path, ...others], 'host');
+  return parseFlags([flag, path, '--ca=c', ...others], 'host');
 }
 
 test('--nodes-file gives each node its name, labels and architecture', () => {

@@ -191,10 +191,10 @@ describe('confirmations', () => {
     expect(run.sink.of('NODE_CONFIRMED')).toHaveLength(1);
   });
 
-  it('time out after two intervals, or at least a minute', () => {
-    expect(confirmTimeoutMs(1_000)).toBe(60_000);
-    expect(confirmTimeoutMs(45_000)).toBe(90_000);
-    expect(confirmTimeoutMs(45_000, 1_000)).toBe(90_000);
-    expect(confirmTimeoutMs(60_000, 3_600_000)).toBe(3_660_000);
+  it('time out after two intervals, or at least ten minutes', () => {
+    expect(confirmTimeoutMs(1_000)).toBe(600_000);
+    expect(confirmTimeoutMs(450_000)).toBe(900_000);
+    expect(confirmTimeoutMs(450_000, 1_000)).toBe(900_000);
+    expect(confirmTimeoutMs(60_000, 3_600_000)).toBe(3_900_000);
   });
 });

@@ -15,7 +15,13 @@ function load(settings: Readonly<Record<string, unknown>>, urlFile: string | Buf
   const file = join(folder, 'provisioner.yaml');
   writeFileSync(
     file,
-    JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, ...settings }),
+    JSON.stringify({
+      discovery: 'd:1',
+      helper: 'true',
+      tls: { mode: 'insecure' },
+      features: { jwt: false },
+      ...settings,
+    }),
     { mode: 0o600 },
   );
   writeFileSync(join(folder, 'url'), urlFile);

@@ -23,7 +23,13 @@ function load(webhooks: unknown, secret: string | Buffer = encoded, env = {}) {
   const file = join(folder, 'provisioner.yaml');
   writeFileSync(
     file,
-    JSON.stringify({ discovery: 'd:1', helper: 'true', tls: { mode: 'insecure' }, webhooks }),
+    JSON.stringify({
+      discovery: 'd:1',
+      helper: 'true',
+      tls: { mode: 'insecure' },
+      features: { jwt: false },
+      webhooks,
+    }),
   );
   writeFileSync(join(folder, 'secret'), secret);
   return loadProvisionerConfig({ file, env });

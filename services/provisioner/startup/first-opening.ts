@@ -1,7 +1,7 @@
 // Opens enrolment at start if a store that has never been opened cannot be the replacement of a lost one.
 //
 // That is known in two cases. The site has never run: its store is in its directory, and this start has created
-// has-run.txt there. Or the store has confirmed nodes without binding any, which it did while node keys or
+// has-run.txt there. Or the store has configured nodes without binding any, which it did while node keys or
 // `empty_store` were off. A closed store cannot reach that state, because it configures only approved nodes, and an
 // approval is a binding. Every other store waits for "slipway identity open".
 
@@ -10,6 +10,8 @@ import { hasNodeKeyBinding } from '../identity/bindings/bindings.ts';
 import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.ts';
 import { markAsRun } from '../state/store/local/run-marker.ts';
 import type { Stores } from './open-stores.ts';
+
+const pageSize = 1_000;
 
 /** @throws the store's error */
 export async function openUnlessLost(
@@ -21,6 +23,15 @@ export async function openUnlessLost(
   if (!(await enrolment.isUnopened()) || (await hasNodeKeyBinding(keyed))) return;
   // A member's directory says nothing about the cluster's database.
   const isNewSite = isFirstRun && member === undefined;
-  const counts = await records.count({ states: ['CONFIRMED', 'AWAITING_CONFIRMATION'] });
-  if (isNewSite || counts.length > 0) await enrolment.open();
+  if (isNewSite || (await hasConfiguredNode(records))) await enrolment.open();
+}
+
+/** A record's state is no evidence, because a node's own report can make it CONFIRMED. */
+async function hasConfiguredNode(records: Stores['records']): Promise<boolean> {
+  let page = await records.list({}, '', pageSize);
+  while (page.length > 0) {
+    if (page.some(({ run }) => run?.outcome === 'PROVISIONED' && run.configurationDigest)) return true;
+    page = await records.list({}, page.at(-1)?.identity ?? '', pageSize);
+  }
+  return false;
 }

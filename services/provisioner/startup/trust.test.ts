@@ -26,7 +26,7 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 function open(settings: Readonly<Record<string, unknown>>) {
   const file = join(folder, 'provisioner.yaml');
-  const minimal = { tls: { mode: 'insecure' }, discovery: ['d:1'], helper: 'h' };
+  const minimal = { tls: { mode: 'insecure' }, discovery: ['d:1'], helper: 'h', features: { jwt: false } };
   writeFileSync(file, stringify({ ...minimal, ...settings }));
   const { config } = loadProvisionerConfig({ file, env: {} });
   const lines: string[] = [];

@@ -2,6 +2,7 @@
 // in-memory disks, so that disk speed does not affect the results.
 
 import { join } from 'node:path';
+import { nodeKeyFlags } from '../../../cli/demo/launch/configuration.ts';
 import { type Samples, scrape } from '../../../cli/demo/launch/scrape.ts';
 import { launch, ServiceEndedError, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
 import type { Stack } from '../../../cli/demo/launch/stack.ts';
@@ -40,6 +41,7 @@ export async function startSwarm(
     ...(trust ? ['--jwt-file', trust.provisioningToken] : []),
     ...(personas === undefined ? [] : ['--personas', personas]),
     ...(identity === undefined ? [] : ['--identity', identity]),
+    ...nodeKeyFlags(stack.options),
     ...flags,
   ];
   const swarm: ServiceProcess = await launch({ service: 'mock-node', args, logFile });

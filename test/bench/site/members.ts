@@ -77,7 +77,11 @@ export class Members {
     const settings = parse(readFileSync(site.path(sitePaths.provisioner), 'utf8'));
     const own = { listen: `127.0.0.1:${ports.provisioner}`, monitor_port: ports.provisionerMonitor };
     // A backup would include another data_dir within the site's directory.
-    const member = { data_dir: `${site.directory}-${name}`, cluster: { ...settings.cluster, name } };
+    const member = {
+      data_dir: `${site.directory}-${name}`,
+      empty_store: 'open',
+      cluster: { ...settings.cluster, name },
+    };
     const file = site.path(`${name}.yaml`);
     writeFileSync(file, stringify({ ...settings, ...own, ...(settings.cluster && member) }), { mode: 0o600 });
     await site.launch(name, 'provisioner', ['--config', file]);

@@ -38,6 +38,7 @@ test('startup errors contain no secrets', async () => {
     monitor_port: 0,
     discovery: ['127.0.0.1:1'],
     helper: 'sh',
+    jwt_verify_cert: trust.verificationKey,
     data_dir: join(folder, 'data'),
   };
   const signing = { features: { ed25519: true }, jwt_verify_cert: trust.verificationKey, ...issuer.paths };
@@ -107,9 +108,17 @@ test('startup errors contain no secrets', async () => {
     {
       name: 'a secret that does not match the token',
       service: 'mock-node',
-      settings: ['--jwt-file', token, '--secret-file', write('secret', older.text), '--loglevel', 'debug'],
+      settings: [
+        '--no-node-key',
+        '--jwt-file',
+        token,
+        '--secret-file',
+        write('secret', older.text),
+        '--loglevel',
+        'debug',
+      ],
     },
-    { name: 'no token', service: 'mock-node', settings: ['--jwt-file', brokenText] },
+    { name: 'no token', service: 'mock-node', settings: ['--no-node-key', '--jwt-file', brokenText] },
     { name: 'no CA', service: 'mock-node', settings: ['--jwt-file', token, '--ca', privatePem] },
   ];
   const results = await Promise.all(starts.map((start) => runFailingStart(folder, start)));

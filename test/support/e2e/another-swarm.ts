@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { nodeKeyFlags } from '../../../cli/demo/launch/configuration.ts';
 import { freePorts } from '../../../cli/demo/launch/ports.ts';
 import { launch } from '../../../cli/demo/launch/service-process.ts';
 import type { Stack } from '../../../cli/demo/launch/stack.ts';
@@ -31,6 +32,7 @@ export async function startAnotherSwarm(stack: Stack, swarm: AnotherSwarm): Prom
       ...['--nodes', String(nodes), '--identity', `${name}.swarm.local`],
       ...['--listen', `0.0.0.0:${port}`, '--addresses', 'loopback'],
       ...['--discovery', `127.0.0.1:${stack.ports.nodes}`, '--dir', nodesDirectory],
+      ...nodeKeyFlags(stack.options),
       ...flags,
     ],
     logFile: join(stack.directory, `mock-node-${name}.log`),

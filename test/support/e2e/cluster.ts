@@ -46,7 +46,7 @@ export class ClusterMember {
     const member = new ClusterMember(prefix, cluster.name, ports);
     const shared = parse(readFileSync(stack.configFile('provisioner'), 'utf8'));
     const own = { listen: member.address, monitor_port: ports.monitor, data_dir: prefix, cluster };
-    writeFileSync(member.configFile, stringify({ ...shared, ...own, ...settings }));
+    writeFileSync(member.configFile, stringify({ ...shared, ...own, empty_store: 'open', ...settings }));
     return member;
   }
 

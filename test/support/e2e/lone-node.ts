@@ -2,6 +2,7 @@
 
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
+import { nodeKeyFlags } from '../../../cli/demo/launch/configuration.ts';
 import { launch, type ServiceProcess } from '../../../cli/demo/launch/service-process.ts';
 import type { Stack } from '../../../cli/demo/launch/stack.ts';
 
@@ -24,6 +25,7 @@ export async function launchNode(stack: Stack, node: LoneNode): Promise<ServiceP
       ...['--listen', `${node.host ?? '127.0.0.1'}:${node.port}`],
       ...(node.discovery === undefined ? [] : ['--discovery', node.discovery]),
       ...['--jwt-file', stack.trust?.provisioningToken ?? ''],
+      ...nodeKeyFlags(stack.options),
       ...['--dir', stack.nodesDirectory],
       ...(node.flags ?? []),
     ],

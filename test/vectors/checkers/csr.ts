@@ -49,7 +49,7 @@ const hints: readonly { readonly pattern: RegExp; readonly faults: readonly CsrF
 function check(sample: Sample, file: { readonly deny_list: readonly string[] }): Verdict {
   const denyList = parseDenyList(file.deny_list);
   try {
-    checkCsr(sample.csr, sample.identity, denyList);
+    checkCsr(sample.csr, sample.identity, denyList, ['*']);
   } catch (error) {
     if (!(error instanceof CsrError)) throw error;
     return rejected(sample, error);

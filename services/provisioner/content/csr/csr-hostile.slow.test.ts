@@ -21,7 +21,7 @@ const denyList = parseDenyList(defaultDenyPatterns);
 /** Returns true if the request is accepted. Asserts that the check throws only CsrError. */
 function accepts(csr: string): boolean {
   try {
-    checkCsr(csr, identity, denyList);
+    checkCsr(csr, identity, denyList, ['*']);
     return true;
   } catch (error) {
     expect(error).toBeInstanceOf(CsrError);
@@ -130,7 +130,7 @@ test('returns the same DNS names as OpenSSL', async () => {
         stdio: ['pipe', 'pipe', 'ignore'],
       }).toString();
       const read = [...text.matchAll(/DNS:([^,\s]+)/g)].map((match) => match[1]);
-      expect(checkCsr(csr, identity, denyList).dnsNames).toEqual(read);
+      expect(checkCsr(csr, identity, denyList, ['*']).dnsNames).toEqual(read);
     }),
     { numRuns: 20 },
   );

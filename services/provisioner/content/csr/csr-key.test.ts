@@ -9,7 +9,7 @@ const identity = 'n1.example.net';
 const nothingDenied = parseDenyList([]);
 
 function faultOf(options: CsrOptions, name = identity): string {
-  return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied));
+  return faultIn(() => checkCsr(makeCsr(options), name, nothingDenied, ['*']));
 }
 
 describe('the key', () => {

@@ -10,7 +10,7 @@ const identity = 'n1.example.net';
 const denyList = parseDenyList(defaultDenyPatterns);
 
 function check(csr: string, name = identity): AcceptedCsr {
-  return checkCsr(csr, name, denyList);
+  return checkCsr(csr, name, denyList, ['*']);
 }
 
 function faultOf(options: CsrOptions | string, name?: string): string {
@@ -129,11 +129,13 @@ describe('the deny list', () => {
 
   test('also matches a name in its original case', () => {
     const upper = parseDenyList(['[A-Z]']);
-    expect(() => checkCsr(makeCsr({ dns: ['Bob'] }), identity, upper)).toThrow(/"Bob" is denied/);
+    expect(() => checkCsr(makeCsr({ dns: ['Bob'] }), identity, upper, ['*'])).toThrow(/"Bob" is denied/);
   });
 
   test('denies nothing if it is empty', () => {
-    expect(() => checkCsr(makeCsr({ dns: ['bob.mcollective'] }), identity, parseDenyList([]))).not.toThrow();
+    expect(() =>
+      checkCsr(makeCsr({ dns: ['bob.mcollective'] }), identity, parseDenyList([]), ['*']),
+    ).not.toThrow();
   });
 });
 

@@ -38,7 +38,7 @@ export function checkCsr(
   csrPem: string,
   identity: string,
   denyList: DenyList,
-  allowedNames: readonly string[] = [],
+  allowedNames: readonly string[],
 ): AcceptedCsr {
   const size = Buffer.byteLength(csrPem);
   if (size > maxCsrBytes)

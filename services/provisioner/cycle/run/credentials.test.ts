@@ -297,7 +297,7 @@ describe('a certificate signing request', () => {
   });
 
   it.each([
-    [undefined, 'discovery.example.net', 'PROVISIONED'],
+    [['*'], 'discovery.example.net', 'PROVISIONED'],
     [[], 'discovery.example.net', 'CSR_DENIED'],
     [[], 'N1.Example.NET.', 'PROVISIONED'],
     [['*.svc.example.net'], 'web.svc.example.net', 'PROVISIONED'],

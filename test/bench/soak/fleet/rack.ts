@@ -69,7 +69,7 @@ export class Rack implements NodeGroup {
     ];
     // Racks are not scraped, so disable the monitoring port.
     const ports = { ...stack.ports, swarmMonitor: 0 };
-    const options = { directory, nodes, helper: '', tls: 'required', swarm } as const;
+    const options = { directory, nodes, helper: '', tls: 'required', nodeKeys: true, swarm } as const;
     const args = swarmFlags({ options, ports, trust: stack.trust });
     const logFile = join(directory, 'mock-node.log');
     this.#process = await launch({ service: 'mock-node', args, logFile });

@@ -36,7 +36,16 @@ export function sharedScene(
     async keyless(identity, token = site.path('provisioning.jwt')) {
       const { port } = await freePorts(['port']);
       const link = route === 'dialled' ? ['--listen', `127.0.0.1:${port}`] : ['--call-home-keep-open'];
-      const flags = ['--identity', identity, '--jwt-file', token, '--start-within', '0s', ...link];
+      const flags = [
+        '--identity',
+        identity,
+        '--jwt-file',
+        token,
+        '--start-within',
+        '0s',
+        '--no-node-key',
+        ...link,
+      ];
       const config = parseFlags([...flags, '--discovery', `127.0.0.1:${site.ports.nodes}`], identity);
       assert(config);
       return await site.embed(`${identity}-keyless`, (log) => createApp(config, log));
@@ -45,7 +54,7 @@ export function sharedScene(
 
   beforeAll(async () => {
     store = await openStore();
-    site = await KeySite.prepare({ node_keys: nodeKeys, ...store.settings });
+    site = await KeySite.prepare({ node_keys: nodeKeys, empty_store: 'open', ...store.settings });
     await site.startDiscovery();
     await site.startProvisioner();
   });

@@ -17,7 +17,7 @@ export async function generateCsr(run: RunContext, maxAttempts: number): Promise
     attempt: asCaller(run, (caller, limits) => run.agent.generateCsr(caller, identity, limits)),
   });
   if (result.kind !== 'REPLY') return result;
-  const { denyList, allowedNames } = run.enrolment;
+  const { denyList, allowedNames = [] } = run.enrolment;
   try {
     // Use the public key in the request, not the one that the node sent alongside it.
     const { publicKeyPem, dnsNames } = checkCsr(result.value.csrPem, identity, denyList, allowedNames);
