@@ -11,7 +11,7 @@ export type MisbehaviourKind =
   | 'garbage'
   /** Commits and reports a digest that differs from the request's. The run fails with REPLY_INVALID. */
   | 'wrong-digest'
-  /** Returns a different identity from Identify. The run fails with IDENTITY_MISMATCH, or with REPLY_INVALID under --node-key. */
+  /** Returns a different identity from Identify. The run fails with IDENTITY_MISMATCH, or with REPLY_INVALID if the node has a node key. */
   | 'wrong-identity'
   /** Returns a provisioning token that is signed with an unknown key. With `features.jwt`, the run fails with TOKEN_INVALID. */
   | 'foreign-token'

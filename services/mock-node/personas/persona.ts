@@ -21,7 +21,7 @@ export const personaNames = [
   'looping',
   /**
    * Two machines share one identity. The first is confirmed, and a conflict is logged. The second runs when the first stops
-   * reporting or responding, or after discovery restarts. With --node-key, it is refused with KEY_MISMATCH once the first
+   * reporting or responding, or after discovery restarts. With a node key, it is refused with KEY_MISMATCH once the first
    * has enrolled.
    */
   'cloned',
