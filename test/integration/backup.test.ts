@@ -305,7 +305,7 @@ test('a finished rotation stays approved, although only the files have it', asyn
   const app = await createApp(config, silentLogger(), { env: {} });
   try {
     await expect
-      .poll(() => ok('ca', 'show', '--ssh', '--provisioner', address), { timeout: 60_000 })
+      .poll(() => ok('ca', 'show', '--ssh', '*.example.net', '--provisioner', address), { timeout: 60_000 })
       .not.toContain(old);
   } finally {
     await app.stop();

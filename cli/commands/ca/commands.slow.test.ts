@@ -33,6 +33,18 @@ const [oldCa, oldKey, nextCa, nextKey] = [
   'next/ca-key.pem',
 ];
 
+test('shows the SSH host CA only for a pattern that is one field of known_hosts', async () => {
+  const { path, run } = await newSite();
+  const show = (...words: string[]) => run('ca', 'show', '--site', path('site'), '--ssh', ...words);
+  for (const pattern of ['*.example.net', '*.example.net,!db-?.example.net,[10.0.*]:2222,fd00::*']) {
+    const { out } = await show(pattern);
+    expect(out.split(' ').slice(0, 3)).toEqual(['@cert-authority', pattern, 'ssh-ed25519']);
+  }
+  expect(await show()).toMatchObject({ code: 2, out: '' });
+  for (const pattern of ['', 'a b', 'a\tb', 'a\n', 'a,', '#a', '|1|a', '!a', '--insecure', 'a'.repeat(1_025)])
+    expect(await show(pattern), pattern).toMatchObject({ code: 2, out: '' });
+});
+
 test('refuses statements that would strand nodes or that they would reject, and keeps the file', async () => {
   const { trust, read, path, run } = await newSite();
   const refuses = async (message: string, key: string, ...cas: string[]) => {

@@ -2,7 +2,7 @@
 
 import { existsSync, readdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Command, Option } from 'commander';
+import { type Command, InvalidArgumentError, Option } from 'commander';
 import { SettingsError } from '../../../client/settings-error.ts';
 import { loadCertificateSettings } from '../../../services/provisioner/config.ts';
 import type { CertificateSettings } from '../../../services/provisioner/offline/authorities.ts';
@@ -30,15 +30,25 @@ import { defineStatus } from './status.ts';
 import { defineTrust } from './trust.ts';
 
 interface Options extends SiteChoice, ConnectionOptions {
-  readonly ssh?: true;
+  /** The pattern of the hosts. */
+  readonly ssh?: string;
   readonly config?: string;
 }
+
+/** The pattern of `ca show --ssh`, in characters. @limit commands The command fails. */
+const maxHostPatternLength = 1_024;
+/** A name or an address with wildcards, or [HOST]:PORT. A leading "-" is the next flag, after a forgotten pattern. */
+const hostPattern = /^!?(?!-)[\w.*?:%[\]-]+$/;
 
 export function defineCa(ca: Command, terminal: Terminal): void {
   const show = ca
     .command('show')
     .description("Print the root certificate of the node CA, or the SSH host CA's line for known_hosts")
-    .option('--ssh', 'print the line for known_hosts')
+    .option(
+      '--ssh <HOST_PATTERN>',
+      "print the line for known_hosts, which trusts the CA for these hosts, such as '*.example.net'",
+      parseHostPattern,
+    )
     .addOption(siteOption().conflicts(['context', 'provisioner']))
     .addOption(
       new Option(
@@ -68,6 +78,16 @@ export function defineCa(ca: Command, terminal: Terminal): void {
   defineStatus(ca, terminal);
 }
 
+/** Accepts only what stays one field of one line in known_hosts. Negated patterns alone match no host. */
+function parseHostPattern(text: string): string {
+  const patterns = text.split(',');
+  const isValid = text.length <= maxHostPatternLength && patterns.every((each) => hostPattern.test(each));
+  if (isValid && patterns.some((each) => !each.startsWith('!'))) return text;
+  throw new InvalidArgumentError(
+    `Expected the hosts that the CA may certify, such as '*.example.net' or '*.example.net,10.0.*', without spaces and in at most ${maxHostPatternLength} characters.`,
+  );
+}
+
 /** Prefers the site's files, which need no running service. */
 async function trustedText(options: Options, terminal: Terminal): Promise<string> {
   if (options.provisioner !== undefined) return fromProvisioner(options, terminal);
@@ -87,7 +107,7 @@ async function trustedText(options: Options, terminal: Terminal): Promise<string
 
 async function fromFiles(file: string | undefined, { ssh }: Options, { env }: Terminal): Promise<string> {
   const settings = loadCertificateSettings({ file, env });
-  return await (ssh ? sshLinesOf(settings) : rootOf(settings)).catch((cause: unknown) => {
+  return await (ssh ? sshLinesOf(settings, ssh) : rootOf(settings)).catch((cause: unknown) => {
     throw new CommandError(`cannot show the ${ssh ? 'SSH host' : 'node'} CA: ${messageOf(cause)}`, { cause });
   });
 }
@@ -97,11 +117,11 @@ async function fromProvisioner(options: Options, terminal: Terminal): Promise<st
   const loaded = await fetchCas(options, terminal, { omitNode: kind === 'ssh', compareMembers: false });
   const trusted = loaded[kind]?.trusted ?? [];
   if (trusted.length === 0) throw new CommandError(`the provisioner has no ${nameCas([kind])} to show`);
-  return kind === 'ssh' ? knownHostsLines(trusted) : trusted.join('');
+  return options.ssh ? knownHostsLines(trusted, options.ssh) : trusted.join('');
 }
 
-function knownHostsLines(keys: readonly string[]): string {
-  return keys.map((key) => `@cert-authority * ${key}\n`).join('');
+function knownHostsLines(keys: readonly string[], hosts: string): string {
+  return keys.map((key) => `@cert-authority ${hosts} ${key}\n`).join('');
 }
 
 /** Returns undefined if the environment has the settings or names their file, as in a container. */
@@ -114,12 +134,12 @@ function configFileOf({ config, ...choice }: Options, terminal: Terminal): strin
   return siteFile(findSite(choice, terminal), sitePaths.provisioner);
 }
 
-async function sshLinesOf({ ssh_ca_key: path }: CertificateSettings): Promise<string> {
+async function sshLinesOf({ ssh_ca_key: path }: CertificateSettings, hosts: string): Promise<string> {
   if (path === undefined) throw new Error('certificates.ssh_ca_key is not set');
   const key = sshPublicKeyOf(parseSshAuthority(readTextFile(path, maxFileBytes.tls)));
   const site = ignoreErrors(() => siteAt(dirname(path)));
   const both = site === undefined ? [] : sshKeysOf(readRotations(site).at(-1));
-  return knownHostsLines(both.includes(key) ? both : [key]);
+  return knownHostsLines(both.includes(key) ? both : [key], hosts);
 }
 
 async function rootOf({ ca_cert: path, vault }: CertificateSettings): Promise<string> {

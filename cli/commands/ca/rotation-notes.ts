@@ -25,7 +25,7 @@ const conditions: Partial<Record<Step, Record<CaKind, string[]>>> = {
       'You are ready to replace the tokens in images and user data, which pin the old CA.',
     ],
     node: ['TLS clients outside the fleet trust both roots from "slipway ca show".'],
-    ssh: ['SSH clients have both lines from "slipway ca show --ssh".'],
+    ssh: ['SSH clients have both lines from "slipway ca show --ssh HOST_PATTERN".'],
   },
   drop: {
     site: [

@@ -141,7 +141,9 @@ describe('slipway init', () => {
     expect((await slipway(['ca', 'show', '--config', config])).out).toBe(
       `${site.read('node-ca.pem').trimEnd()}\n`,
     );
-    expect((await slipway(['ca', 'show', '--ssh', '--config', config])).out).toMatch(/^@cert-authority /);
+    expect((await slipway(['ca', 'show', '--ssh', '*.example.net', '--config', config])).out).toMatch(
+      /^@cert-authority /,
+    );
     expect((await slipway(['ca', 'show', '--site', site.path('.')])).out).toContain('BEGIN CERTIFICATE');
     for (const flag of ['--config', '--site'])
       expect(await slipway(['ca', 'show', flag, site.path('missing')])).toMatchObject({

@@ -72,7 +72,7 @@ test('rotates all CAs with one agent running and one off, and ships no profile e
   const keyFiles = ['certs/ca-key.pem', 'node-ca-key.pem', 'ssh-ca-key.pem'];
   const oldKeys = keyFiles.map(read);
   const shows = async (cas: number) => {
-    for (const flags of [[], ['--ssh']]) {
+    for (const flags of [[], ['--ssh', '*.example.net']]) {
       const { out } = await as('viewer', 'ca', 'show', '--provisioner', site.api, ...flags);
       expect(out.match(/BEGIN|@cert-authority/g)).toHaveLength(cas);
       expect((await slipway(['ca', 'show', '--site', site.directory, ...flags])).out).toBe(out);

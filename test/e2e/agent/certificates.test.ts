@@ -86,7 +86,7 @@ test('a node is refused, then gets certificates that clients accept and that a r
   expect(client.authorized).toBe(true);
   client.end();
 
-  const input = (await show('--ssh')).replace('@cert-authority * ', '');
+  const input = (await show('--ssh', identity)).replace(`@cert-authority ${identity} `, '');
   const fingerprint = execFileSync('ssh-keygen', ['-l', '-f', '-'], { input, encoding: 'utf8' }).split(
     ' ',
   )[1];
