@@ -1,4 +1,5 @@
-import { readdirSync, symlinkSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { slipway, testFolder } from '../test/support/fakes/fake-terminal.ts';
@@ -62,4 +63,33 @@ test('accepts a mount that is reached through a link, but no temporary directory
   const argv = ['certs', 'dev', join(link, 'certs')];
   expect((await slipway(argv, { env: envOf(link) })).code).toBe(0);
   expect((await slipway(argv, { env: { ...envOf(link), XDG_CONFIG_HOME: testFolder() } })).code).toBe(2);
+});
+
+/** Runs the script through a link to a subdirectory of a repository. Its engine is the shell code, and its user is root. */
+function runScript(engine: string, line: string) {
+  const folder = testFolder();
+  for (const name of ['bin', 'clone/.git', 'clone/site', 'ann'])
+    mkdirSync(join(folder, name), { recursive: true });
+  symlinkSync('clone/site', join(folder, 'link'));
+  writeFileSync(join(folder, 'bin/docker'), `#!/bin/sh\n${engine}\n`, { mode: 0o755 });
+  writeFileSync(join(folder, 'bin/id'), '#!/bin/sh\necho 0\n', { mode: 0o755 });
+  const env = { PATH: `${folder}/bin:${process.env.PATH}`, SUDO_UID: '4242', SUDO_HOME: join(folder, 'ann') };
+  const script = join(import.meta.dirname, '../deploy/compose/slipway');
+  const args = ['-c', `cd link && sh "$0" ${line}`, script];
+  return { folder, ...spawnSync('sh', args, { cwd: folder, env, encoding: 'utf8' }) };
+}
+
+test('the script lets git see the repository, and the caller of sudo', () => {
+  const { folder, stdout } = runScript(String.raw`printf '%s\n' "$@"`, 'apply');
+  const mounts = ['clone', 'ann'].map((name) => `${folder}/${name}:${folder}/${name}`);
+  expect(stdout.split('\n')).toEqual(
+    expect.arrayContaining([...mounts, 'SUDO_UID=4242', `SUDO_HOME=${folder}/ann`]),
+  );
+  expect(stdout).toContain(`--workdir\n${folder}/clone/site\n`);
+});
+
+test('the join line fails if the engine does', () => {
+  expect(runScript('exit 125', 'user-data --release release | sh').status).toBe(1);
+  expect(runScript('exit 125', 'user-data --release release').status).toBe(125);
+  expect(runScript('echo true', 'user-data --release release | sh').status).toBe(0);
 });
