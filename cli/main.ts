@@ -8,12 +8,16 @@ import { disableDebuggerSignal, exitOnSignals, stopSignals } from '../shared/pro
 import { exitOnOldNode } from '../shared/process/node-version.ts';
 import { DeferredStop } from './deferred-stop.ts';
 import { standardOutput } from './output.ts';
+import { guardScript } from './script-guard.ts';
 import { serviceNames } from './terminal.ts';
 
 disableDebuggerSignal(process);
-exitOnOldNode('slipway', process);
 
 const args = process.argv.slice(2);
+const output = standardOutput(process);
+const guardedOutput = guardScript(args, output.out);
+
+exitOnOldNode('slipway', process);
 
 // A service must handle stop signals from the start, while its modules are still loading.
 if (serviceNames.some((name) => name === args[0])) exitOnSignals(process);
@@ -22,12 +26,12 @@ if (serviceNames.some((name) => name === args[0])) exitOnSignals(process);
 const { INIT_CWD: calledFrom, npm_lifecycle_event: script } = process.env;
 if (script === 'slipway' && calledFrom !== undefined) process.chdir(calledFrom);
 
-const output = standardOutput(process);
 const deferredStop = new DeferredStop(process);
 
 const { runSlipway } = await import('./slipway.ts');
 process.exitCode = await runSlipway(args, {
   ...output,
+  ...guardedOutput,
   readInput: (maxBytes, options) => readTextStream(process.stdin, maxBytes, options),
   openInput: () => process.stdin,
   ask: isatty(0) ? async (question) => (await import('./ask.ts')).ask(question, process) : undefined,

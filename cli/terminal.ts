@@ -10,6 +10,8 @@ export interface Terminal {
    * A command that has called this exits if standard output is closed, so it must not be changing anything.
    */
   drained(): Promise<void> | undefined;
+  /** If standard output is a pipe, writes the start of a shell script that fails unless the rest follows. */
+  readonly beginScript?: () => void;
   /** Writes notices and errors to standard error. */
   err(text: string): void;
   /** Set by a command that repeats its checks, so that {@link warnOnce} prints each warning once. */

@@ -32,6 +32,12 @@ const defaultWaitSeconds = 120;
 
 export function defineUserData(command: Command, terminal: Terminal): void {
   addUserDataOptions(command);
+  command.exitOverride((error) => {
+    // The unknown word may be a misspelt --release.
+    if (['commander.unknownOption', 'commander.excessArguments'].includes(error.code))
+      terminal.beginScript?.();
+    throw error;
+  });
   addConnectionOptions(command, 'provisioner').action((options: Options) =>
     withTokenSource(options, terminal, (source) => printUserData(options, source, terminal)),
   );

@@ -9,6 +9,7 @@ import { productVersion } from '../../../shared/telemetry/version.ts';
 import { listenAnywhere } from '../../../test/support/e2e/listen.ts';
 import { testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 import { newMachine, pathOf } from '../../../test/support/user-data-machine.ts';
+import { scriptGuard } from '../../script-guard.ts';
 
 const sha256 = (content: Buffer) => createHash('sha256').update(content).digest('hex');
 const started = /systemctl restart --no-block slipway-agent.service\n$/;
@@ -323,6 +324,30 @@ describe('--install', () => {
     expect(result).toMatchObject({ failed: false, calls: expect.stringMatching(started) });
   });
 
+  /** Shell code that prints the notice of dnf 5 about its lock. */
+  const lockNotice = String.raw`printf 'Waiting for a lock on the system repository.\n7\tdnf upgrade\nUse the "--skip-file-locks" option.\n' >&2`;
+
+  test.each(['--assumeno', '-y'])('gives up if dnf 5 waits for its lock in "install %s"', async (flag) => {
+    const machine = await newMachine();
+    machine.packageManager('dnf', `[ "$2" != ${flag} ] || { ${lockNotice}; exec ${pathOf('sleep')} 600; }`);
+    expect(await machine.boot(['--install', 'nginx', '--retry-for', '1s'])).toMatchObject({
+      failed: true,
+      console: expect.stringMatching(/dnf upgrade.*has locked the package manager; gave up after 1s\n$/s),
+    });
+  });
+
+  test('never ends a dnf 5 that has got its lock', async () => {
+    const machine = await newMachine();
+    // The process prints both at once, so that it is never seen waiting.
+    const output = `printf '%s\\nUpdating and loading repositories:\\n' "$({ ${lockNotice}; } 2>&1)"`;
+    machine.packageManager('dnf', `[ "$2" != -y ] || { ${output}; ${pathOf('sleep')} 2.5; }`);
+    const { failed, calls } = await machine.boot(['--install', 'nginx', '--retry-for', '1s']);
+    expect({ failed, installations: calls.match(/dnf install -y/g)?.length }).toEqual({
+      failed: false,
+      installations: 1,
+    });
+  });
+
   test('fails at once without a package manager', async () => {
     expect(await (await newMachine()).boot(['--install', 'nginx'])).toMatchObject({
       failed: true,
@@ -371,6 +396,37 @@ test.each(['cloud-config', 'shell'])('%s is compressed only if it would exceed 1
   expect(err).not.toContain('16 KiB');
   expect((await withHook(12_000)).err).toContain('exceeds 16 KiB');
 });
+
+test.each(['/bin/sh', '/bin/bash'])('%s runs nothing of a script that is cut', async (shell) => {
+  const machine = await newMachine();
+  const script = await machine.render('--format', 'shell');
+  for (const cut of [40, scriptGuard.length, 2_000, script.indexOf('\nenable_agent\n'), -2])
+    expect(await machine.pipe(script.slice(0, cut), shell), `at ${cut}`).toMatchObject({
+      failed: true,
+      calls: '',
+    });
+  expect(existsSync(machine.at('etc'))).toBe(false);
+});
+
+test('a pipe gets a script that fails if the command does, but a file and cloud-config get nothing', async () => {
+  const { at } = await newMachine();
+  const main = join(import.meta.dirname, '../../main.ts');
+  const run = (rest: string) =>
+    spawnSync('sh', ['-c', `"$0" "$1" user-data --site site ${rest}`, process.execPath, main], {
+      cwd: at('.'),
+      env: { HOME: at('.'), PATH: process.env.PATH },
+      encoding: 'utf8',
+    });
+  for (const flags of ['--release missing', '--relase missing', '--wait --uses 0'])
+    expect(run(`${flags} | sh`).status, flags).toBe(1);
+  expect(run('--release missing >file; cat file').stdout).toBe('');
+  expect(run('--uses 0 | cat').stdout).toBe('');
+  expect(run('--wait --no-wait | cat').stdout).toMatch(/^#cloud-config\n/);
+  expect(run('--format shell | cat').stdout.split(scriptGuard)).toEqual([
+    '',
+    expect.stringMatching(/\n}\n$/),
+  ]);
+}, 120_000);
 
 test('a file that cannot be written is reported on the console', async () => {
   const machine = await newMachine();

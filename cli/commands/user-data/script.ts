@@ -3,6 +3,7 @@
 import { readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { userDataNotice } from '../../options/token.ts';
+import { scriptGuard } from '../../script-guard.ts';
 import { type Installation, isForServer } from './installation.ts';
 import { parameters } from './script-parameters.ts';
 
@@ -22,14 +23,12 @@ export function commands(installation: Installation): string {
 
 /** Returns a script that can be run as a file or piped to a shell. A carried package must be appended to it. */
 export function script(installation: Installation): string {
-  const header = `#!/bin/sh\n${userDataNotice}\n`;
-  if (!isForServer(installation)) {
-    const beforeSecrets = padding(echoedBytes - functions(installation).length);
-    return `${header}${shellFile('terminal')}${beforeSecrets}${commands(installation)}`;
-  }
+  const beforeCommands = isForServer(installation)
+    ? serverPadding
+    : padding(echoedBytes - functions(installation).length);
   // A shell runs a group only once it has read all of it, so a script that is cut runs none of the commands.
-  return `${header}trap 'echo "slipway: the script arrived incomplete, so nothing was installed" >&2; exit 1' EXIT
-${shellFile('terminal')}${serverPadding}{
+  return `${scriptGuard}${userDataNotice}
+${shellFile('terminal')}${beforeCommands}{
 ${commands(installation)}exit
 }
 ${installation.carried === undefined ? '' : serverPadding}`;
