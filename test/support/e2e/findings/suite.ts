@@ -60,7 +60,8 @@ async function check(scene: Scene, node: SceneNode, each: FindingCase): Promise<
 
 /** Runs a command from the advice. The automatic retry can overtake "provision", which is then rightly refused. */
 async function follow({ site }: Scene, { identity }: SceneNode, command: string): Promise<void> {
-  const { code, out, err } = await site.cli(...command.split(' '));
+  const answer = command === 'identity open' ? ['--yes'] : [];
+  const { code, out, err } = await site.cli(...command.split(' '), ...answer);
   if (code !== 0 && command.startsWith('provision '))
     expect(['RUNNING', 'AWAITING_CONFIRMATION', 'CONFIRMED'], err).toContain(
       (await site.record(identity))?.state,
