@@ -5,7 +5,7 @@
 #
 # All gRPC traffic uses TLS, with development credentials that are generated on first start. PostgreSQL has no
 # published port and no TLS, so its URL has sslmode=disable.
-# Set POSTGRES_PASSWORD (letters and digits) before the first start for anything but a trial.
+# This is a trial. POSTGRES_PASSWORD (letters and digits) sets the database's password at the first start.
 # See docs/guides/run-a-cluster.md.
 
 x-hardened: &hardened
@@ -66,6 +66,8 @@ x-provisioner: &provisioner
     SLIPWAY_DISCOVERY: discovery:7412
     # cluster.name and cluster.advertise default to the container's host name.
     SLIPWAY_CLUSTER_URL: postgres://slipway:${POSTGRES_PASSWORD:-development}@postgres/slipway?sslmode=disable
+    # Recreated mock nodes would have new keys, and be refused.
+    SLIPWAY_NODE_KEYS: "off"
     SLIPWAY_FEATURES_ED25519: "true"
     SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
     SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
@@ -139,6 +141,7 @@ services:
       - --addresses=ports
       - --discovery=discovery:7410
       - --dir=/var/lib/slipway
+      - --no-node-key
       - --jwt-file=/etc/slipway/trust/provisioning.jwt
 
   # The slipway command with the operator's certificate. It calls any running provisioner.

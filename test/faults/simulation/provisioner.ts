@@ -46,7 +46,7 @@ import { simulatedSigning } from './signing.ts';
 import type { Decide, Site } from './site.ts';
 import type { SimulatedStorage } from './storage.ts';
 
-/** The production defaults, plus the settings that have none. */
+/** The production defaults, plus the settings that have none. Scenarios turn on the reconnect check and catching up themselves. */
 export const defaultSettings = provisionerSchema.parse({
   discovery: 'discovery:7412',
   helper: 'helper',
@@ -55,6 +55,10 @@ export const defaultSettings = provisionerSchema.parse({
   upgrades_repository: 'https://releases.example.net/',
   // The default depends on the number of cores, which would make results differ between machines.
   helper_concurrency: 8,
+  // Keeps the simulated outages short.
+  confirm_timeout: '2m',
+  reconnect_timeout: '0s',
+  update_catch_up: '0s',
 });
 
 export interface ProvisionerExtensions {
