@@ -9,12 +9,9 @@ export const examples: Readonly<Record<string, readonly Example[]>> = {
   init: [
     [
       'Create a site, and run it under systemd (as root)',
-      'slipway init /etc/slipway --host site.example.net --production --systemd',
+      'slipway init /etc/slipway --host site.example.net --systemd',
     ],
-    [
-      'Create a site that runs as two containers',
-      'slipway init /srv/site --host site.example.net --production --compose',
-    ],
+    ['Create a site that runs as two containers', 'slipway init /srv/site --host site.example.net --compose'],
     ['Create a site for a local trial', 'slipway init site --host 127.0.0.1'],
   ],
   apply: [

@@ -95,7 +95,7 @@ const descriptions: Readonly<Record<keyof typeof table, string>> = {
   discovery: "Discovery's [settings](configuration.md)",
   provisioner: "The provisioner's settings",
   agent: "A trial agent that writes only below DIR. Commands also read the site's address from it",
-  helper: 'Without `--production`: a starter [helper](../guides/write-a-helper.md)',
+  helper: 'In a trial: a starter [helper](../guides/write-a-helper.md)',
   profiles:
     'Example [profiles](../guides/write-profiles.md). A site that publishes has `secrets/` for their secret files',
   gitignore: 'Keeps the secrets [out of git](#the-gitignore-file)',
@@ -121,8 +121,8 @@ const descriptions: Readonly<Record<keyof typeof table, string>> = {
   nodeCaApproval: "After a rotation: the new node CA's approval",
   sshCaApproval: "After a rotation: the new SSH host CA's approval",
 
-  token: 'Without `--production`: a token with unlimited uses',
-  userData: 'Without `--production`: user data with that token',
+  token: 'In a trial: a token with unlimited uses',
+  userData: 'In a trial: user data with that token',
   discoveryCert: "Discovery's certificate",
   discoveryKey: "Discovery's key",
   provisionerCert: "The provisioner's certificate",

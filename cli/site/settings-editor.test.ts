@@ -7,7 +7,7 @@ const settingsOf = (editor: SettingsEditor) => parseConfig(String(editor), '/sit
 test('returns the text unchanged if each value is already set', () => {
   const text = "hold:    '1m'   # ours\r\nfeatures: {  files: true }\r\n";
   const editor = new SettingsEditor(text);
-  editor.set('features.files', true, 'unused');
+  editor.copy('features.files', new SettingsEditor('features:\n  # unused\n  files: true'));
   editor.delete('helper');
   expect([String(editor), editor.changes]).toEqual([text, []]);
 });
@@ -25,8 +25,8 @@ test.each(['\n', '\r\n'])('keeps comments and the line ending %j, and records ea
       '  pki: true',
     ),
   );
-  editor.set('interval', '10s', 'unused');
-  editor.set('features.jwt', true, 'new');
+  editor.copy('interval', new SettingsEditor('a: 1\n# unused\ninterval: 10s'));
+  editor.copy('features.jwt', new SettingsEditor('features:\n  # new\n  jwt: true'));
   editor.delete('features.ed25519');
   expect(String(editor)).toBe(
     text(
@@ -61,7 +61,7 @@ test.each([
   ['no map', 'c: 1', { a: { b: 2 }, c: 1 }],
 ])('changes only the named setting in a file with %s', (_, text, expected) => {
   const editor = new SettingsEditor(text);
-  editor.set('a.b', 2, 'comment');
+  editor.copy('a.b', new SettingsEditor('a:\n  # comment\n  b: 2'));
   expect(settingsOf(editor)).toEqual(expected);
 });
 

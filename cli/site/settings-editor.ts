@@ -59,13 +59,6 @@ export class SettingsEditor {
     return leafNames(this.values);
   }
 
-  /** @param comment goes above the setting if that is new */
-  set(setting: string, value: unknown, comment: string): void {
-    const key = new Scalar(lastName(setting));
-    key.commentBefore = ` ${comment}`;
-    this.#write(setting, value, new Pair(key, this.#document.createNode(value)));
-  }
-
   /** Takes over a setting of another file. If the setting is new here, its comment is copied too. */
   copy(setting: string, source: SettingsEditor): void {
     const parent = source.#document.getIn(parentNames(setting), true);

@@ -43,6 +43,12 @@ export async function readStoreDirectly(
   return { revocations, whyIncomplete: whyIncomplete(site, store.dataDir, revocations, terminal.env) };
 }
 
+/** Returns true if the site's directory proves that its provisioner has never started. */
+export function hasNeverHadStore(site: string, terminal: Pick<Terminal, 'env' | 'err'>): boolean {
+  const store = ignoreErrors(() => storeOf(site, terminal));
+  return store !== undefined && store.url === undefined && hasNeverRun(site, store.dataDir);
+}
+
 /** Records that the site's provisioner has answered. It may run on another host, and leave no trace in this directory. */
 export async function noteThatSiteRuns(site: string): Promise<void> {
   if (!isInContainers(site)) await markAsRun(site);

@@ -151,6 +151,9 @@ test('a CA for clients only signs client certificates, unless the site requires 
   const settings = join(cwd, 'site/provisioner.yaml');
   const check = () => slipway(['config', 'check', 'provisioner', settings]);
   expect((await check()).err).toContain('CN=root has an extended key usage without serverAuth');
-  writeFileSync(settings, read('site/provisioner.yaml').replace('require_server_auth: true', ''));
+  writeFileSync(
+    settings,
+    read('site/provisioner.yaml').replace('certificates:\n', '$&  require_server_auth: false\n'),
+  );
   expect(await check()).toMatchObject({ code: 0 });
 });

@@ -103,8 +103,7 @@ test('a copy of data_dir that is put back is no evidence, before or after its pr
 
 test('a restored site without node keys is never opened, and so does not count as restored', async () => {
   const { site, file, run, ok, use, addEve, address } = await adminSite();
-  const settings = join(site, 'provisioner.yaml');
-  writeFileSync(settings, readFileSync(settings, 'utf8').replace(/^node_keys:.*/m, 'node_keys: off'));
+  appendFileSync(join(site, 'provisioner.yaml'), 'node_keys: off\n');
   await use();
   await ok('backup', file, '--site', site);
   await ok('restore', file, site, '--force');

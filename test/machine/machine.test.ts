@@ -207,10 +207,15 @@ test('the agent from the .tar.gz provisions the node', async () => {
   expect(await site.run(fetchSite)).toBe('fourth');
 });
 
-/** Follows "Run under systemd" in docs/guides/deploy.md, but lets a helper issue X.509 certificates to nodes. */
+/** Starts a trial under systemd, and lets a helper issue X.509 certificates to nodes. */
 async function startServices(): Promise<void> {
-  await site.run('slipway init /etc/slipway --host site.slipway.test --systemd');
-  // It can be repeated.
+  expect(await site.run('slipway init /etc/slipway --host 127.0.0.1 --systemd')).not.toContain(
+    'identity open',
+  );
+  // The node uses a trial's unlimited token, and --force keeps a trial that already serves the network.
+  await site.run(
+    `sed -i 's/^node_discovery: .*/node_discovery: site.slipway.test:7410/' /etc/slipway/provisioner.yaml`,
+  );
   await site.run('slipway init /etc/slipway --host site.slipway.test --systemd --force');
   const config = parseDocument(await site.run('cat /etc/slipway/provisioner.yaml'));
   config.set('features', { jwt: true, pki: true, files: true, upgrades: true });

@@ -1,4 +1,4 @@
-// Runs `init --production --systemd` and `restore --systemd` on a machine with systemd.
+// Runs `init --systemd` and `restore --systemd` on a machine with systemd.
 
 import { generateX25519Identity, identityToRecipient } from 'age-encryption';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -13,7 +13,7 @@ const site = new Container({
   hostname: 'site.slipway.test',
   mounts: [`${projectRoot()}:/opt/slipway`],
 });
-const init = 'slipway init /etc/slipway --host site.slipway.test --production --systemd';
+const init = 'slipway init /etc/slipway --host site.slipway.test --systemd';
 
 beforeAll(async () => {
   await docker('network', 'create', '--internal', network);
@@ -28,6 +28,7 @@ afterAll(async () => {
 test('init returns when the services answer, and opens the new store', async () => {
   expect(await site.run(`${init} --name east`)).not.toContain('identity open');
   expect(await site.run('slipway identity open')).toBe('Enrolment was already open.');
+  expect(await site.succeeds('test -s /etc/slipway/has-run.txt')).toBe(true);
 });
 
 test("the guide's timer writes a backup that passes the dry run", async () => {
@@ -56,6 +57,12 @@ test('restore returns when the services answer, and init --force leaves enrolmen
   expect(await site.run('slipway identity open --keep-revision --yes')).toMatch(
     /was restored.*\nEnrolment is open\.$/s,
   );
+});
+
+test('init --force does not open a store that replaces a lost one', async () => {
+  await site.run('systemctl stop slipway-provisioner; rm -r /var/lib/slipway/* /etc/slipway/has-run.txt');
+  expect(await site.run(`${init} --force`)).toContain('slipway identity open');
+  expect(await site.run('slipway status --json || true')).toMatch(/"storeIsNew": ?true/);
 });
 
 test('init names a unit that fails', async () => {

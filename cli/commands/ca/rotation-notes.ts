@@ -2,6 +2,7 @@
 
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
+import { siteAdminName } from '../../../shared/tls/site-admin.ts';
 import { table } from '../../presentation/text/table.ts';
 import { formatTime } from '../../presentation/text/time.ts';
 import type { View } from '../../presentation/text/view.ts';
@@ -60,8 +61,10 @@ export function checklist(site: string, rotation: Rotation, step: Step, revoked?
 function colleaguesOfOldCa(site: string, rotation: Rotation, revoked: Revocations | undefined): string[] {
   const opened = ignoreErrors(() => openSite(site));
   if (opened === undefined) return [];
+  // The rotation reissues the site's own certificates.
+  const ownNames = [siteAdminName, 'operator', 'viewer'];
   const holders = holdersOf(opened, () => {}).filter(
-    ({ role, name, keyHash }) => role !== 'service' && name !== role && !revoked?.hasKey(keyHash),
+    ({ role, name, keyHash }) => role !== 'service' && !ownNames.includes(name) && !revoked?.hasKey(keyHash),
   );
   const [old = [], next = []] = casOf(rotation, 'site').map(({ own: [ca] }) =>
     holders.filter(({ certificate }) => certificate.issuer === ca?.subject).map(({ name }) => name),

@@ -2,19 +2,15 @@
 
 import { existsSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { readConfigFile } from '../../../shared/config/config-file.ts';
-import { overlayEnvironment } from '../../../shared/config/environment.ts';
 import type { ConfigSource } from '../../../shared/config/load.ts';
 import { chooseFile } from '../../../shared/config/load.ts';
 import { withVariableOrigins } from '../../../shared/config/origin.ts';
-import { settingsOf } from '../../../shared/config/schema.ts';
 import type { Problem } from '../../../shared/config-error.ts';
 import { ConfigError } from '../../../shared/config-error.ts';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { sitePaths } from '../../site/file-table.ts';
 import { siteAt } from '../../site/find.ts';
 import { enclosingSite, hostPathOf, isOnKubernetes, layoutOf, siteFile } from '../../site/layout.ts';
-import { lackingSettings, type RecommendedSetting } from '../../site/recommended-settings.ts';
 
 /** Services that have a configuration file. The mock node only has flags. */
 export const checkedServices = ['discovery', 'provisioner', 'agent'] as const;
@@ -24,8 +20,6 @@ export type CheckedService = (typeof checkedServices)[number];
 export interface CheckResult {
   readonly problems: readonly Problem[];
   readonly warnings: readonly string[];
-  /** The recommended settings that a site's provisioner lacks. Empty if there are problems. */
-  readonly recommended: readonly RecommendedSetting[];
   /** True if a site's provisioner has neither a webhook for problems nor alerts. False if there are problems. */
   readonly lacksNotification: boolean;
   /** The error as the service would print it. Empty if there are no problems. */
@@ -68,10 +62,9 @@ export async function checkConfiguration(
     if (!(error instanceof ConfigError)) throw error;
     errors.unshift(error);
   }
-  const hasRecommendations = service === 'provisioner' && isOfSite && errors.length === 0;
+  const isValidSite = service === 'provisioner' && isOfSite && errors.length === 0;
   return {
-    recommended: hasRecommendations ? await findLacking(path, env) : [],
-    lacksNotification: hasRecommendations && !(await reportsProblems(source)),
+    lacksNotification: isValidSite && !(await reportsProblems(source)),
     problems: errors.flatMap((error) => error.problems),
     warnings,
     message: errors.map((error) => error.message).join('\n'),
@@ -79,14 +72,6 @@ export async function checkConfiguration(
     hostPathOf: source.hostPathOf,
     found,
   };
-}
-
-/** A variable counts as an explicit setting, as it does for the service. */
-async function findLacking(path: string, env: NodeJS.ProcessEnv): Promise<RecommendedSetting[]> {
-  const { provisionerSchema } = await import('../../../services/provisioner/config.ts');
-  const file = readConfigFile({ path, namedBy: undefined });
-  const { settings } = overlayEnvironment(file.settings, settingsOf(provisionerSchema), env, 'provisioner');
-  return lackingSettings(settings);
 }
 
 async function reportsProblems(source: ConfigSource): Promise<boolean> {

@@ -28,7 +28,7 @@ export function defineConfig(config: Command, terminal: Terminal): void {
       'after',
       '\nEnvironment variables apply as they do for the service. The service is not started.\n' +
         'It warns if git would commit a secret that the settings contain or name.\n' +
-        "For a site's provisioner, it also lists the recommended settings that are missing, and recommends a webhook or alerts if it has neither. That does not change the exit code.\n" +
+        "For a site's provisioner, it also recommends a webhook or alerts if it has neither. That does not change the exit code.\n" +
         'Exit codes: 0 valid, 2 invalid.',
     )
     .action((service: CheckedService, file: string | undefined, options: { readonly json?: true }) =>
@@ -49,11 +49,8 @@ async function check(
     terminal.err(`warning: ${printable(warning)}\n`);
   if (json) {
     const { problems, warnings } = checked;
-    const recommended = checked.recommended.map(({ setting, value, reason }) => ({ setting, value, reason }));
-    const advice = recommended.length === 0 ? {} : { recommended };
-    // Scripts take an absent `recommended` for a production site, and no fixed value settles this advice.
     const notification = checked.lacksNotification ? { notification: notificationAdvice.join(' ') } : {};
-    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings, ...advice, ...notification }));
+    terminal.out(jsonDocument({ ok: problems.length === 0, problems, warnings, ...notification }));
   } else {
     const { results, errors } = formatCheckResult(service, checked, viewOf(terminal));
     terminal.out(results.map((line) => `${line}\n`).join(''));
@@ -70,7 +67,7 @@ export interface CheckOutput {
 /** Returns the lines for standard output (`results`) and standard error (`errors`). */
 function formatCheckResult(
   service: string,
-  { problems, warnings, message, found, recommended, lacksNotification }: CheckResult,
+  { problems, warnings, message, found, lacksNotification }: CheckResult,
   view: View,
 ): CheckOutput {
   const warned = warnings.map((text) =>
@@ -83,17 +80,8 @@ function formatCheckResult(
   return {
     results: [
       colourise({ text: `ok: the ${service} configuration is valid${origin}`, style: 'good' }, view),
-      ...recommendationLines(recommended),
       ...(lacksNotification ? notificationAdvice : []),
     ],
     errors: warned,
   };
-}
-
-function recommendationLines(recommended: CheckResult['recommended']): string[] {
-  if (recommended.length === 0) return [];
-  return [
-    'For production, these settings are recommended (see docs/reference/site.md in the Slipway package):',
-    ...recommended.flatMap(({ setting, value, reason }) => [`  ${setting}: ${value}`, `    ${reason}`]),
-  ];
 }

@@ -13,10 +13,8 @@ import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';
 import { UsageError } from '../../command-error.ts';
 import { type Connection, withFleet, withIdentities } from '../../connection/connect.ts';
-import { takeoverWaitMs } from '../../connection/current-records.ts';
 import type { ConnectionOptions } from '../../connection/options.ts';
-import { allRecords } from '../../connection/records.ts';
-import { filterOf } from '../../options/node-filter.ts';
+import { unboundRecords } from '../../connection/unbound.ts';
 import { readTokenFingerprint } from '../../options/token.ts';
 import { bindingLines, pendingLines } from '../../presentation/fleet/identities.ts';
 import { RecordTable } from '../../presentation/fleet/lines.ts';
@@ -36,10 +34,10 @@ export async function list(
   options: IdentityOptions & { readonly unbound?: true },
   terminal: Terminal,
 ): Promise<void> {
+  if (options.unbound) return await listUnbound(options, terminal);
   const bindings = await withIdentities(options, terminal, (connection) =>
     selectBindings(connection, options, terminal),
   );
-  if (options.unbound) return await listUnbound(bindings, options, terminal);
   if (options.json) {
     const type = 'slipway.provisioner.v1.ListIdentitiesResponse';
     await printJson(type, ListIdentitiesResponse, { bindings, nextPageToken: '' }, terminal);
@@ -74,17 +72,9 @@ async function tokenFingerprint(text: string, terminal: Terminal): Promise<strin
   throw new UsageError("--token is neither a file nor a token's fingerprint, which is 64 hex digits");
 }
 
-async function listUnbound(
-  bindings: readonly Binding[],
-  options: IdentityOptions,
-  terminal: Terminal,
-): Promise<void> {
-  const bound = new Set(bindings.map(({ identity }) => identity));
-  const all = await withFleet({ ...options, recordsWaitMs: takeoverWaitMs }, terminal, (fleet) =>
-    allRecords(fleet, filterOf(options, [])),
-  );
-  const records = all.filter(
-    ({ identity, confirmedAt }) => confirmedAt !== undefined && !bound.has(identity),
+async function listUnbound(options: IdentityOptions, terminal: Terminal): Promise<void> {
+  const records = await withFleet(options, terminal, (connection) =>
+    unboundRecords(connection, options, terminal),
   );
   if (options.json) {
     const type = 'slipway.provisioner.v1.ListNodeRecordsResponse';

@@ -1,15 +1,12 @@
 // Formats the changes that `init --force` has made to an existing site.
 
-import { basename, resolve } from 'node:path';
 import { misplacedContent } from '../../../shared/config/misplaced.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { indented } from '../../presentation/text/wrap.ts';
 import type { CreatedSite } from '../../site/create/create-site.ts';
-import { sitePaths } from '../../site/file-table.ts';
 import { secretsReminder } from '../../site/kubernetes/reminder.ts';
-import { siteFile } from '../../site/layout.ts';
 import type { Runtime } from '../../site/runtime/runtime.ts';
-import { command, lineWidth, prose, step } from './paragraphs.ts';
+import { lineWidth, prose } from './paragraphs.ts';
 
 const maxValueLength = 200;
 const hidden = '(not shown)';
@@ -43,26 +40,8 @@ export function describeChanges(site: string, created: CreatedSite, runtime: Run
   for (const copy of copies) notes.push(`Kept the old version as ${copy}`);
   if (runtime === 'kubernetes') notes.push(...secretsReminder(site));
   if (runtime !== 'systemd') notes.push('Restart the services.');
-  if (preset.recommended.some(({ setting }) => setting === 'empty_store'))
-    notes.push(
-      'If no machine has enrolled with a node key yet, the store counts as new, and "slipway status" has the next step.',
-    );
-  lines.push(...notes.map(prose), ...revocationSteps(site, copies, preset.removedFiles));
+  lines.push(...notes.map(prose));
   return `\n${lines.join('\n')}\n`;
-}
-
-function revocationSteps(site: string, copies: readonly string[], removed: readonly string[]): string[] {
-  const holder = [sitePaths.token, sitePaths.userData].find((name) => removed.includes(siteFile(site, name)));
-  const copy = copies.find((path) => basename(path) === holder);
-  if (copy === undefined) return [];
-  const list = siteFile(site, sitePaths.revokedTokens);
-  return [
-    '',
-    step(
-      'The unlimited token stays valid, as does each earlier one. Revoke it once no image or user data needs it:',
-      command('slipway', 'token', 'revoke', resolve(copy), '--revoked-tokens', list),
-    ),
-  ];
 }
 
 /** No setting that `init` writes takes a secret, but a command's arguments or a value in the wrong place can be one. */

@@ -62,10 +62,12 @@ describe('slipway init', () => {
     expect(discovery.config).toMatchObject({ listen_nodes: `${listen}:7410`, listen: `${listen}:7412` });
     expect(provisioner.config).toMatchObject({
       listen: `${listen}:7420`,
-      features: { ed25519: true, files: true },
-      helper: [site.path('helper.sh')],
+      features: { ed25519: !remote, files: true },
+      publish: remote,
       data_dir: site.path('data'),
     });
+    expect(provisioner.config.helper).toEqual(remote ? undefined : [site.path('helper.sh')]);
+    expect(existsSync(site.path('provisioning.jwt'))).toBe(!remote);
     for (const { config } of [discovery, provisioner]) {
       const admits = (ip: string) => dialRefusal(ip, config.node_networks.map(parseCidr)) === undefined;
       expect([admits('127.0.0.1'), admits('198.51.100.7')]).toEqual([local, remote]);
@@ -160,7 +162,7 @@ describe('slipway init', () => {
   });
 
   test('writes user data with the token and system paths', async () => {
-    const site = await createdSite('2001:db8::1');
+    const site = await createdSite('::1');
     expect(site.read('cloud-init.yaml')).toMatch(/^#cloud-config\n/);
     const [token, config] = parse(site.read('cloud-init.yaml')).write_files;
     expect(token).toEqual({
@@ -170,7 +172,7 @@ describe('slipway init', () => {
     });
     expect(config.path).toBe('/etc/slipway/agent.yaml');
     expect(parse(config.content)).toEqual({
-      discovery: '[2001:db8::1]:7410',
+      discovery: '[::1]:7410',
       jwt_file: token.path,
       call_home: true,
       call_home_keep_open: true,
@@ -217,7 +219,7 @@ describe('slipway init --force', () => {
     writeFileSync(site.path('profiles.yaml'), 'edited');
     writeFileSync(site.path('revoked-tokens.txt'), 'jti:leaked\n');
     const before = snapshot(site.directory);
-    expect(await slipway(['init', site.directory, '--host', '192.0.2.1', '--force'])).toMatchObject({
+    expect(await slipway(['init', site.directory, '--host', '127.0.0.2', '--force'])).toMatchObject({
       code: 0,
     });
     const after = snapshot(site.directory);
@@ -247,14 +249,14 @@ describe('slipway init --force', () => {
       for (const name of added) rmSync(site.path(name));
       writeFileSync(site.path('provisioner.yaml'), JSON.stringify({ helper: 'true', data_dir: dataDir }));
       if (process.geteuid?.() === 0) chownSync(site.path('site.seed'), 65_534, 0);
-      expect(await slipway(['init', site.directory, '--host', '192.0.2.1', '--force'])).toMatchObject({
+      expect(await slipway(['init', site.directory, '--host', '127.0.0.2', '--force'])).toMatchObject({
         code: 0,
       });
 
       expect(added.filter((name) => existsSync(site.path(name)))).toEqual(added);
       expect(statSync(site.path('node-ca-key.pem')).uid).toBe(statSync(site.path('site.seed')).uid);
       const { node_keys, data_dir } = parse(site.read('provisioner.yaml'));
-      expect([node_keys, data_dir]).toEqual(['off', dataDir]);
+      expect([node_keys, data_dir]).toEqual([undefined, dataDir]);
     },
   );
 
@@ -269,7 +271,7 @@ describe('slipway init --force', () => {
     rmSync(site.path(name));
     damage(site.path(name));
     const before = snapshot(site.directory);
-    const result = await slipway(['init', site.directory, '--host', '192.0.2.1', '--force']);
+    const result = await slipway(['init', site.directory, '--host', '127.0.0.2', '--force']);
     expect(result).toMatchObject({ code: 1, err: expect.stringContaining(name) });
     expect(snapshot(site.directory)).toEqual(before);
   });
@@ -288,7 +290,7 @@ describe('slipway init on an existing site', () => {
   test('keeps the layout and the volume of a compose site', async () => {
     const directory = newDirectory();
     const compose = () => parse(readFileSync(join(directory, 'docker-compose.yml'), 'utf8'));
-    await slipway(['init', directory, '--host', '127.0.0.1', '--compose']);
+    await slipway(['init', directory, '--host', '127.0.0.1', '--compose', '--production']);
     const { name } = compose().volumes.data;
     const env = readFileSync(join(directory, '.env'), 'utf8');
     await slipway(['init', directory, '--host', 'site.example.net', '--force']);
@@ -335,7 +337,9 @@ describe('the output of slipway init', () => {
     const HOME = testFolder();
     const { provisioner } = await freePorts(['provisioner']);
     const env = { HOME, SLIPWAY_PROVISIONER: `127.0.0.1:${provisioner}` };
-    for (const more of [[], ['--force', '--production']]) {
+    // A trial in containers cannot be converted while it is stopped.
+    const isStoppedTrial = flags.includes('127.0.0.1') && flags.includes('--kubernetes');
+    for (const more of [[], isStoppedTrial ? ['--force'] : ['--force', '--production', '--yes']]) {
       const { code, out } = await slipway(['init', join(HOME, 'site'), ...flags, ...more], { env });
       expect(code).toBe(0);
       const isOneWord = (line: string) => /^ *(export )?\S+( \\)?$/.test(line);
@@ -348,7 +352,7 @@ describe('the output of slipway init', () => {
     { flags: ['--production'], holder: 'admin', profiles: ' ./profiles.yaml' },
     { flags: ['--production', '--compose'], holder: 'admin', profiles: ' provisioner/profiles.yaml' },
   ])('names the $holder and the profiles with $flags', async ({ flags, holder, profiles }) => {
-    const { out } = await slipway(['init', join(testFolder(), 'site'), '--host', '192.0.2.1', ...flags]);
+    const { out } = await slipway(['init', join(testFolder(), 'site'), '--host', '127.0.0.1', ...flags]);
     const text = out.replaceAll('\n', ' ');
     expect(text).toContain(`as the site's ${holder}`);
     expect(text).toContain(profiles);

@@ -5,14 +5,14 @@ import { join, resolve } from 'node:path';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { contextNameRule, isContextName } from '../../../client/contexts.ts';
 import { loadLmdb } from '../../../services/provisioner/offline/lmdb.ts';
-import { ignoreErrors, messageOf } from '../../../shared/errors.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import { parseIp } from '../../../shared/net/addresses.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { UsageError } from '../../command-error.ts';
-import { withIdentities } from '../../connection/connect.ts';
+import { yesOption } from '../../confirm.ts';
 import { storeOf } from '../../site/backup/site-store.ts';
 import { isAdminCertificate } from '../../site/certs/inspect.ts';
-import { contextOf, operatorContext, type SiteContext, saveSiteContext } from '../../site/context.ts';
+import { contextOf, operatorContext, saveSiteContext } from '../../site/context.ts';
 import { createSite } from '../../site/create/create-site.ts';
 import { siteDirectories, sitePaths } from '../../site/file-table.ts';
 import { type Host, parseHost } from '../../site/hosts.ts';
@@ -25,7 +25,10 @@ import { assertSystemdSite } from '../../site/runtime/systemd.ts';
 import { settingsSchemas } from '../../site/settings.ts';
 import type { Terminal } from '../../terminal.ts';
 import { describeChanges } from './changes.ts';
+import { prepareStore } from './new-store.ts';
 import { nextSteps } from './next-steps.ts';
+import { assertNodesAreBound } from './unbound-nodes.ts';
+import { offerRevocation, settleOffer, type TokenOffer } from './unlimited-token.ts';
 
 interface Options extends AssumeOption {
   readonly host: Host;
@@ -40,18 +43,21 @@ interface Options extends AssumeOption {
 }
 
 const notes = `
---production writes the recommended settings: published profiles, required node keys, and the guards against a lost store
-and a forgotten backup. The site has no unlimited token and no helper. With --force, it converts an existing site.
+A site for a host that other machines can reach is a production site, which publishes its profiles and has no unlimited
+token and no helper. A loopback host makes a trial, which has both, unless you pass --production.
 
 The admin of a new site that publishes is named site-admin, and has the certificate certs/operator.pem. In any other new
 site, that file has the operator role and the name operator. A renewal keeps the name. "slipway operator add" and
 "revoke" also accept the name operator for site-admin.
 
 --force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir
-and the production settings. It renews the certificates, and the unlimited token and the starter helper if the site has
-them. It keeps the CAs, the signing key and the provisioning secret, so tokens that were issued earlier stay valid, and also
+and the kind of site. It renews the certificates, and the unlimited token and the starter helper if the site has them. It
+keeps the CAs, the signing key and the provisioning secret, so tokens that were issued earlier stay valid, and also
 profiles.yaml and the admin's role. Each edited file is first copied to DIR/replaced. With --publish, it switches
 an existing site to published profiles.
+
+--force --production converts a site. If the site has run, its provisioner must be running, and every confirmed node must be
+bound to its node key. The command offers to revoke the unlimited token, and --yes accepts that.
 `;
 
 /** Adds the options and the action of `slipway init DIR`. */
@@ -62,16 +68,14 @@ export function defineInit(init: Command, terminal: Terminal): void {
       'the DNS name or IP address at which nodes reach this machine; 127.0.0.1 for a local trial',
       parseHostOption,
     )
-    .option(
-      '--production',
-      'write the recommended settings, and no unlimited token or helper; implies --publish',
-    )
+    .option('--production', 'make a production site even for a loopback host; with --force, convert a trial')
     .option(
       '--name <NAME>',
       'name of the site, which prompts show and which cannot change later (default: "default")',
       parseSiteName,
     )
     .option('--force', 'write an existing site again')
+    .addOption(yesOption())
     .addOption(assumeOption())
     .option(
       '--publish',
@@ -113,6 +117,7 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   // A site that has lost its settings still has its credentials.
   const isReplaced = isSite(directory) || existsSync(siteFile(site, sitePaths.operatorCert));
   const { assumeNotRevoked } = options;
+  let offer: TokenOffer | undefined;
   const created = await createSite({
     directory,
     host: options.host,
@@ -123,8 +128,13 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
     runtime,
     isRootless: engine?.isRootless,
     revocations: isReplaced ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
+    beforeWriting: async (preset) => {
+      if (preset.isConversion) await assertNodesAreBound(site, terminal);
+      if (options.production) offer = await offerRevocation(site, preset, terminal);
+    },
     now: terminal.now(),
   });
+  const tokenOutcome = offer === undefined ? '' : await settleOffer(site, offer, terminal.now());
   const network = siteNetwork(options.host);
   const context = runtime === 'kubernetes' ? contextOf(site) : operatorContext(site, network);
   const { context: wanted } = options;
@@ -135,15 +145,14 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
       : await saveSiteContext(context, { directory: site, wanted, origin, env: terminal.env });
   try {
     await installSite(site, runtime, terminal, { engine });
-    let isClosed = created.isNew && options.production === true;
-    if (isClosed && runtime === 'systemd') isClosed = !(await openNewStore(context, terminal));
+    const isClosed = await prepareStore({ site, runtime, context, isNew: created.isNew }, terminal);
     const isAdmin = await isAdminCertificate(join(site, siteDirectories.certificates), 'operator');
     terminal.out(
       nextSteps({ ...created, site, network, runtime, engine, context, saved, isAdmin, isClosed }),
     );
   } finally {
     // The files have changed even if a unit does not start, and a second run would have nothing to list.
-    if (!created.isNew) terminal.out(describeChanges(site, created, runtime));
+    if (!created.isNew) terminal.out(describeChanges(site, created, runtime) + tokenOutcome);
   }
 }
 
@@ -183,35 +192,4 @@ function parseSiteName(text: string): string {
 function parseContextName(text: string): string {
   if (isContextName(text)) return text;
   throw new InvalidArgumentError(`Expected ${contextNameRule}.`);
-}
-
-const timeoutMs = 15_000;
-
-/** Returns false, after a warning, if enrolment could not be opened or the store has been used before. */
-async function openNewStore(context: SiteContext, { err }: Pick<Terminal, 'err'>): Promise<boolean> {
-  const options = {
-    provisioner: context.provisioner,
-    tlsCert: context.tls_cert,
-    tlsKey: context.tls_key,
-    tlsCa: context.tls_ca,
-    timeout: timeoutMs,
-    hasFlags: false,
-  };
-  try {
-    // The caller's variables and selected context may belong to another site.
-    await withIdentities(options, { env: {}, err }, async ({ client, call }) => {
-      const { bindings } = await call(client.listIdentities, {
-        match: '',
-        token: '',
-        pageSize: 1,
-        pageToken: '',
-      });
-      if (bindings.length > 0) throw new Error('the store has the names of an earlier site');
-      await call(client.openEnrolment, {});
-    });
-    return true;
-  } catch (error) {
-    err(`warning: did not open enrolment: ${printable(messageOf(error))}\n`);
-    return false;
-  }
 }

@@ -2,9 +2,10 @@ import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { loadSettingsOnly } from '../../../services/provisioner/config.ts';
-import { splitWords } from '../../../shared/process/shell-words.ts';
+import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
 import { snapshot } from '../../../test/support/directory-snapshot.ts';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { freePorts } from '../../demo/launch/ports.ts';
 import { siteFile } from '../../site/layout.ts';
 
 const joinRule = `# Our cloud.
@@ -16,9 +17,23 @@ join:
     identity: "{{ claims.instance }}.web.example.net"
 `;
 
+const weakerSettings = `node_keys: optional
+empty_store: open
+keep_originals: false
+reconnect_timeout: 0s
+update_catch_up: 0s
+cert_allowed_names: ["*.example.net"]
+backup_within: 0s
+require_newer_commit: false
+`;
+
+const realHost = ['--host', 'site.example.net'];
+
+/** A later --host replaces the loopback address. */
 async function newSite(...flags: string[]) {
   const directory = testFolder();
-  const init = (...more: string[]) => slipway(['init', directory, '--host', '127.0.0.1', ...more]);
+  const env = { SLIPWAY_PROVISIONER: `127.0.0.1:${(await freePorts(['api'])).api}` };
+  const init = (...more: string[]) => slipway(['init', directory, '--host', '127.0.0.1', ...more], { env });
   expect((await init(...flags)).code).toBe(0);
   const path = (name = 'provisioner.yaml') => siteFile(directory, name);
   const read = (name?: string) => readFileSync(path(name), 'utf8');
@@ -37,9 +52,25 @@ async function newSite(...flags: string[]) {
     expect([code, snapshot(directory)]).toEqual([1, before]);
     return err;
   };
+  const weaken = () => {
+    edit('certificates:\n', 'certificates:\n  require_server_auth: false\n');
+    appendFileSync(path(), weakerSettings);
+  };
   const starterFiles = () =>
     ['helper.sh', 'provisioning.jwt', 'cloud-init.yaml'].filter((name) => existsSync(path(name)));
-  return { directory, path, read, edit, force, refusal, starterFiles, settings: () => parse(read()) };
+  return {
+    directory,
+    env,
+    init,
+    path,
+    read,
+    edit,
+    weaken,
+    force,
+    refusal,
+    starterFiles,
+    settings: () => parse(read()),
+  };
 }
 
 describe('slipway init --force', () => {
@@ -143,6 +174,33 @@ describe('slipway init --force', () => {
     expect(await unnamed.refusal('--name', 'west')).toContain('from "default" to "west"');
   });
 
+  test("keeps a trial's weaker values", async () => {
+    const site = await newSite();
+    site.weaken();
+    const before = site.read();
+    await site.force();
+    expect([site.read(), site.starterFiles().length]).toEqual([before, 3]);
+  });
+
+  test.each([[], ['--compose']])('does not open a local trial to the network: %s', async (...flags) => {
+    const site = await newSite(...flags);
+    expect(await site.refusal(...realHost)).toContain('Add --production');
+    rmSync(site.path('provisioning.jwt'));
+    rmSync(site.path('agent.yaml'));
+    expect(await site.refusal(...realHost)).toContain('Add --production');
+  });
+
+  test('keeps a trial that already has a real host', async () => {
+    const site = await newSite();
+    site.edit(/node_discovery: .*/, 'node_discovery: old.example.net:7410');
+    await site.force(...realHost);
+    expect(site.starterFiles()).toHaveLength(3);
+    expect(site.settings()).toMatchObject({
+      node_discovery: 'site.example.net:7410',
+      profiles: 'profiles.yaml',
+    });
+  });
+
   test('replaces a deleted token that the settings name', async () => {
     const site = await newSite();
     for (const name of site.starterFiles()) rmSync(site.path(name));
@@ -154,10 +212,9 @@ describe('slipway init --force', () => {
 describe('slipway init --force on a production site', () => {
   test.each([[], ['--production']])("keeps the operator's values and helper: %s", async (...flags) => {
     const site = await newSite('--production');
-    site.edit('node_keys: required', 'node_keys: optional');
-    site.edit('empty_store: closed', 'empty_store: open');
-    site.edit('backup_within: 2d', `backup_within: 0s\nhelper: ${site.path('helper.sh')}`);
-    site.edit('  jwt: true', '  jwt: true\n  ed25519: true');
+    site.weaken();
+    appendFileSync(site.path(), `helper: ${site.path('helper.sh')}\n`);
+    site.edit('features:\n', 'features:\n  ed25519: true\n');
     writeFileSync(site.path('helper.sh'), 'ours');
     const before = site.read();
     expect(await site.force(...flags)).not.toContain('identity open');
@@ -177,7 +234,23 @@ describe('slipway init --force on a production site', () => {
     expect([site.read('provisioning.jwt'), site.starterFiles()]).toEqual([before, ['provisioning.jwt']]);
   });
 
-  test('writes the name and the guards again if provisioner.yaml is lost', async () => {
+  test("does not take the operator's unlimited token for that of a trial", async () => {
+    const site = await newSite(...realHost);
+    await slipway([
+      'token',
+      'provisioning',
+      site.path('provisioning.jwt'),
+      '--signing-key',
+      site.path('site.seed'),
+    ]);
+    appendFileSync(site.path(), 'helper: /opt/ours\n');
+    const before = site.read('provisioning.jwt');
+    await site.force();
+    expect([site.read('provisioning.jwt'), site.starterFiles()]).toEqual([before, ['provisioning.jwt']]);
+    expect(site.settings().helper).toBe('/opt/ours');
+  });
+
+  test('writes the name and publishes again if provisioner.yaml is lost', async () => {
     const site = await newSite('--production', '--name', 'east');
     const before = site.read();
     rmSync(site.path());
@@ -189,30 +262,83 @@ describe('slipway init --force on a production site', () => {
 });
 
 describe('slipway init --force --production', () => {
+  const revoked = /^sha256:/m;
+
+  test('converts a site, resets its weaker values, and revokes its token', async () => {
+    const site = await newSite();
+    const fresh = await newSite(...realHost);
+    const { fingerprint } = readProvisioningToken(site.read('provisioning.jwt'));
+    site.weaken();
+    const out = await site.force('--production', '--yes', ...realHost);
+    expect([site.settings(), site.starterFiles()]).toEqual([fresh.settings(), []]);
+    expect(out).toContain('  node_keys: "optional" -> (not set)\n');
+    expect(out).toContain('  features.ed25519: true -> (not set)\n');
+    expect(out).not.toContain('identity open');
+    expect(site.read('revoked-tokens.txt')).toContain(`\nsha256:${fingerprint} `);
+
+    for (const flags of [[], ['--production']]) await site.force(...flags, ...realHost);
+    expect([site.settings(), site.starterFiles()]).toEqual([fresh.settings(), []]);
+  });
+
+  test('changes nothing without a terminal and --yes', async () => {
+    const site = await newSite();
+    const before = snapshot(site.directory);
+    const result = await site.init('--force', '--production');
+    expect(result).toMatchObject({ code: 2, err: expect.stringContaining('--yes') });
+    expect(snapshot(site.directory)).toEqual(before);
+  });
+
+  test('asks before any change, and repeats a declined offer', async () => {
+    const site = await newSite();
+    const before = snapshot(site.directory);
+    const argv = ['init', site.directory, '--host', '127.0.0.1', '--force', '--production'];
+    const answer = async () => {
+      expect(snapshot(site.directory)).toEqual(before);
+      return 'n';
+    };
+    expect(await slipway(argv, { answer, env: site.env })).toMatchObject({
+      code: 0,
+      out: expect.stringContaining('still valid'),
+    });
+    await site.force();
+    expect(site.starterFiles()).toEqual([]);
+    expect(site.read('revoked-tokens.txt')).not.toMatch(revoked);
+
+    expect((await slipway(argv, { answer: 'y', env: site.env })).code).toBe(0);
+    expect(site.read('revoked-tokens.txt')).toMatch(revoked);
+  });
+
+  test('revokes a token that only the user data still has', async () => {
+    const site = await newSite('--publish');
+    for (const name of ['provisioning.jwt', 'helper.sh']) rmSync(site.path(name));
+    site.edit(/^helper: .*/m, '');
+    await site.force('--production', '--yes');
+    expect([site.read('revoked-tokens.txt'), site.starterFiles()]).toEqual([
+      expect.stringMatching(revoked),
+      [],
+    ]);
+  });
+
   test.each([[], ['--compose']])(
-    'converts a site, and prints how to revoke its token: %s',
+    'refuses if a site that may have nodes does not answer: %s',
     async (...flags) => {
       const site = await newSite(...flags);
-      const fresh = await newSite('--production', ...flags);
-      const out = await site.force('--production');
-      expect([site.settings(), site.starterFiles()]).toEqual([fresh.settings(), []]);
-      expect(out).toContain('  node_keys: "optional" -> "required"\n');
-      expect(out).toContain('  features.ed25519: true -> (not set)\n');
-      expect(out).not.toContain('identity open');
-
-      const revoke = splitWords(/^ {2}slipway (token revoke .*)/ms.exec(out)?.[1] ?? '');
-      expect((await slipway(revoke)).code).toBe(0);
-      expect(site.read('revoked-tokens.txt')).toMatch(/^sha256:/m);
-      await site.force();
-      expect([site.settings(), site.starterFiles()]).toEqual([fresh.settings(), []]);
+      if (flags.length === 0) writeFileSync(site.path('has-run.txt'), 'has run');
+      expect(await site.refusal('--production', '--yes')).toContain('Start the services');
     },
   );
+
+  test('refuses a site without TLS', async () => {
+    const site = await newSite();
+    site.edit('tls:\n', 'tls:\n  mode: insecure\n');
+    expect(await site.refusal('--production', '--yes')).toContain('node keys need TLS');
+  });
 
   test('keeps a helper that the operator wrote', async () => {
     const site = await newSite();
     appendFileSync(site.path('helper.sh'), 'logger provisioned\n');
     const before = [site.settings().helper, site.read('helper.sh')];
-    expect(await site.force('--production')).toContain('goes to your helper');
+    expect(await site.force('--production', '--yes')).toContain('goes to your helper');
     await site.force();
     expect([site.settings().helper, site.read('helper.sh')]).toEqual(before);
   });

@@ -26,7 +26,7 @@ export interface WrittenSite extends Pick<CreatedSite, 'isNew' | 'preset' | 'set
   readonly saved: SavedContext | undefined;
   /** True if certs/operator.pem has the admin role. */
   readonly isAdmin: boolean;
-  /** True if the site is new, and its store has yet to be opened. */
+  /** True if the store is new, and a person must open it. */
   readonly isClosed: boolean;
 }
 
@@ -50,7 +50,7 @@ export function nextSteps(written: WrittenSite): string {
         command('slipway', 'apply', siteFile(site, sitePaths.profiles)),
       ),
     );
-  if (preset.recommended.some(({ setting }) => setting === 'backup_within'))
+  if (preset.startsProduction)
     paragraphs.push(
       step(
         'Schedule a daily backup, encrypted for a public key from age-keygen:',
@@ -144,13 +144,12 @@ function machineSteps({ site, network, preset, saved }: WrittenSite): string[] {
   // Without a context, the command would not find a site outside the current directory.
   const userData = command('slipway', 'user-data', ...(saved?.kind === 'saved' ? [] : ['--site', site]));
   const separator = saved?.kind === 'saved' ? ' ' : ' \\\n    ';
-  const join = step(
-    'Add a server, with the agent from your release folder. For cloud-init, see "slipway help user-data".',
-    `${userData}${separator}--release FOLDER --name NAME --managed | ssh HOST sudo sh`,
-  );
-  if (readSettings(site, 'provisioner').get('node_keys') === 'required') return [join];
-  const settings = siteFile(site, sitePaths.provisioner);
-  return [join, prose(`Once every agent has a node key, set node_keys to required in ${settings}.`)];
+  return [
+    step(
+      'Add a server, with the agent from your release folder. For cloud-init, see "slipway help user-data".',
+      `${userData}${separator}--release FOLDER --name NAME --managed | ssh HOST sudo sh`,
+    ),
+  ];
 }
 
 function localAgentStep(site: string): string {

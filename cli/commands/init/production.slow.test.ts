@@ -10,14 +10,15 @@ const init = (site: string, ...flags: string[]) => ['init', site, '--host', 'sit
 const starterFiles = (site: string) =>
   ['helper.sh', 'provisioning.jwt', 'cloud-init.yaml'].filter((name) => existsSync(siteFile(site, name)));
 
-test.each([[], ['--compose'], ['--kubernetes']])(
-  'init --production writes a site that works without a helper or a token: %s',
+test.each([[], ['--publish'], ['--production'], ['--compose'], ['--kubernetes']])(
+  'init for a real host writes a site that works without a helper or a token: %s',
   async (...flags) => {
     const site = testFolder();
-    const { code, out, err } = await slipway(init(site, '--production', ...flags));
+    const { code, out, err } = await slipway(init(site, ...flags));
     expect({ code, err }).toEqual({ code: 0, err: '' });
-    for (const step of ['identity open', 'user-data', 'backup FILE --recipient'])
-      expect(out).toContain(`  slipway ${step}`);
+    for (const step of ['user-data', 'backup FILE --recipient']) expect(out).toContain(`  slipway ${step}`);
+    const isInContainers = flags.some((flag) => ['--compose', '--kubernetes'].includes(flag));
+    expect(out.includes('  slipway identity open')).toBe(isInContainers);
     const profiles = siteFile(site, 'profiles.yaml');
     expect(out + readFileSync(profiles, 'utf8')).not.toMatch(/helper|node_keys/);
 
@@ -45,18 +46,18 @@ test.each([[], ['--compose'], ['--kubernetes']])(
   },
 );
 
-test('the Secrets of a production site have its name and guards', async () => {
+test('the Secrets of a production site have its name, and publish', async () => {
   const site = testFolder();
-  await slipway(init(site, '--production', '--kubernetes', '--name', 'east'));
+  await slipway(init(site, '--kubernetes', '--name', 'east'));
   const { code, out, err } = await slipway(['kubernetes', 'secrets', '--site', site]);
   expect({ code, err }).toEqual({ code: 0, err: '' });
   const [, encoded = ''] = /provisioner\.yaml"?: "?([\w+/=]+)/.exec(out) ?? [];
-  expect(Buffer.from(encoded, 'base64').toString()).toMatch(/^site: east$.*^empty_store: closed$/ms);
+  expect(Buffer.from(encoded, 'base64').toString()).toMatch(/^site: east$.*^publish: true$/ms);
 });
 
 test('no renewal gives a production site a helper or a token', async () => {
   const site = testFolder();
-  await slipway(init(site, '--production'));
+  await slipway(init(site));
   await reissueSiteCredentials(site, new Date());
   const now = new Date(Date.now() + 5 * 365 * 86_400_000);
   expect((await slipway(['certs', 'renew', site], { now })).code).toBe(0);
@@ -97,7 +98,7 @@ test.each<[string, (site: string) => void]>([
   ],
 ])('init --force gives a production site no starter files after %s', async (_, edit) => {
   const site = testFolder();
-  await slipway(init(site, '--production'));
+  await slipway(init(site));
   edit(site);
   expect((await slipway(init(site, '--force'))).code).toBe(0);
   expect(starterFiles(site)).toEqual([]);

@@ -13,7 +13,7 @@ const runtimes = [{ flags: [] }, { flags: ['--compose'] }];
 const operatorUri = 'URI:slipway:role:operator';
 const adminUris = `${operatorUri}, URI:slipway:role:admin`;
 
-const init = (site: string, ...flags: string[]) => slipway(['init', site, '--host', '192.0.2.1', ...flags]);
+const init = (site: string, ...flags: string[]) => slipway(['init', site, '--host', '127.0.0.1', ...flags]);
 const settingsOf = (site: string) =>
   loadProvisionerConfig({ file: siteFile(site, 'provisioner.yaml'), env: {} }).config;
 const operatorOf = (site: string) => new X509Certificate(readFileSync(siteFile(site, 'certs/operator.pem')));
@@ -36,7 +36,7 @@ test.each(runtimes)(
       expect(out.includes('\n  slipway apply\n')).toBe(more.includes('--publish'));
       const { publish, profiles, secrets_dir: secrets, node_discovery: discovery } = settingsOf(site);
       expect([publish, profiles, secrets]).toEqual([true, undefined, siteFile(site, 'secrets')]);
-      expect(discovery).toEqual(['192.0.2.1:7410']);
+      expect(discovery).toEqual(['127.0.0.1:7410']);
       const { uid } = statSync(siteFile(site, 'site.seed'));
       expect(statSync(siteFile(site, 'secrets'))).toMatchObject({ mode: 0o40700, uid });
       expect(operatorOf(site).subjectAltName).toBe(adminUris);

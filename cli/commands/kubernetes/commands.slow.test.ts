@@ -12,6 +12,7 @@ import { basename, dirname, join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { initNetworkedTrial } from '../../../test/support/networked-trial.ts';
 import { freePorts } from '../../demo/launch/ports.ts';
 import { contextOf } from '../../site/context.ts';
 import { siteFiles } from '../../site/file-table.ts';
@@ -19,10 +20,7 @@ import { isOnKubernetes } from '../../site/layout.ts';
 
 async function newSite(flag = '--kubernetes') {
   const site = join(testFolder(), "Ann's site");
-  expect(await slipway(['init', site, '--host', 'site.example.net', flag])).toMatchObject({
-    code: 0,
-    err: '',
-  });
+  await initNetworkedTrial(site, 'site.example.net', [flag]);
   const read = (name: string) => readFileSync(join(site, name), 'utf8');
   const append = (name: string, text: string) => {
     mkdirSync(dirname(join(site, name)), { recursive: true });

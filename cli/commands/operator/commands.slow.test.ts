@@ -156,9 +156,9 @@ it('lists each state, and revokes all certificates of a name while the provision
   renameSync(join(other.site, 'certs/old.pem'), join(site, 'certs/old.pem'));
   expect(await list(new Date(Date.now() + 2 * 86_400_000))).toEqual([
     'old operator ca-dropped',
-    'operator operator valid',
     'ops-2 viewer expired',
     'ops-2 operator valid',
+    'site-admin admin valid',
     'viewer viewer valid',
   ]);
   const refused = [

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
 import { chmodSync, existsSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:http';
@@ -9,6 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { Contexts } from '../../../client/contexts.ts';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { certificateSha256 } from '../../../shared/trust/report-envelope.ts';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 import { LocalIssuer } from '../../../test/support/issuers/local.ts';
 import { encodings } from '../../../test/support/text-encodings.ts';
@@ -122,9 +123,10 @@ describe('slipway user-data', () => {
       call_home_keep_open: true,
     });
     const claims = readProvisioningToken(token);
-    const unlimited = readProvisioningToken(readFileSync(join(site.directory, 'provisioning.jwt'), 'utf8'));
-    expect(claims).toMatchObject({ maxUses: 1, requiresApproval: false, caSha256: unlimited.caSha256 });
-    expect(claims.secret?.reveal()).toBe(unlimited.secret?.reveal());
+    const read = (name: string) => readFileSync(join(site.directory, name), 'utf8');
+    const caSha256 = certificateSha256(new X509Certificate(read('certs/ca.pem')).raw);
+    expect(claims).toMatchObject({ maxUses: 1, requiresApproval: false, caSha256 });
+    expect(claims.secret?.reveal()).toBe(read('provisioning.secret').trim());
     expect(claims.expiresAt).toBeCloseTo(Date.now() / 1000 + 86_400, -3);
     expect(script + err).not.toContain(token);
     const verify = [
@@ -150,7 +152,7 @@ describe('slipway user-data', () => {
   test('explains how to turn node_keys on', async () => {
     const site = await newSite();
     const file = join(site.directory, 'provisioner.yaml');
-    writeFileSync(file, readFileSync(file, 'utf8').replace(/^node_keys:.*/m, ''));
+    writeFileSync(file, `${readFileSync(file, 'utf8')}node_keys: off\n`);
     expect(await site.run()).toEqual({
       code: 2,
       out: '',

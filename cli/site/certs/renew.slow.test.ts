@@ -7,6 +7,7 @@ import { describe, expect, test } from 'vitest';
 import { pinOf } from '../../../shared/trust/ca-pin.ts';
 import { parseStatements } from '../../../shared/trust/ca-statement.ts';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
+import { initNetworkedTrial } from '../../../test/support/networked-trial.ts';
 import { siteFile } from '../layout.ts';
 
 const inYear = (year: number) => new Date(Date.now() + year * 365 * 86_400_000);
@@ -14,7 +15,7 @@ const members = ['discovery', 'provisioner', 'operator', 'viewer'];
 
 async function newSite(...flags: string[]) {
   const directory = testFolder();
-  await slipway(['init', directory, '--host', 'site.example.net', ...flags], { now: inYear(0) });
+  await initNetworkedTrial(directory, 'site.example.net', flags, inYear(0));
   const path = (name: string) => siteFile(directory, name);
   const read = (name: string) => readFileSync(path(name), 'utf8');
   const renew = async (year: number, ...args: string[]) => {

@@ -22,7 +22,6 @@ import { tokenToKeep } from '../certs/renew-token.ts';
 import type { RevocationLookup } from '../certs/revocation-lookup.ts';
 import { type PublishedPorts, readPublishedPorts } from '../compose-file.ts';
 import { siteDirectories, siteFiles, sitePaths } from '../file-table.ts';
-import type { Host } from '../hosts.ts';
 import { newKeyPair } from '../key-pair.ts';
 import { recordKey } from '../kubernetes/key-record.ts';
 import { isOnKubernetes, isSite, layoutOf, mounts, placeOf, type SiteLayout, siteFile } from '../layout.ts';
@@ -42,7 +41,6 @@ import { helperScript, profilesYaml, userData } from './templates.ts';
 
 export interface SiteOptions extends PresetOptions {
   readonly directory: string;
-  readonly host: Host;
   /** Writes an existing site again. It keeps its keys, its profiles and the settings that `init` does not write. */
   readonly force: boolean;
   /** Switches the site to published profiles, and gives certs/operator.pem the admin role. A site that publishes does not need it. */
@@ -52,6 +50,8 @@ export interface SiteOptions extends PresetOptions {
   readonly isRootless?: boolean | undefined;
   /** Undefined if the site is new. */
   readonly revocations?: RevocationLookup | undefined;
+  /** Runs after the last check and before the first write, and cancels by throwing. */
+  readonly beforeWriting?: (preset: Preset) => Promise<void>;
   readonly now: Date;
 }
 
@@ -80,7 +80,7 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   refuseConflicts(directory, layout, force);
   const existing = readExistingSettings(site, layout);
   const preset = choosePreset(site, existing, options);
-  const publish = options.publish || preset.recommended.some(({ setting }) => setting === 'publish');
+  const publish = options.publish || preset.startsProduction;
   const secretsDir = await chooseSecretsDir(directory, layout, publish);
   const network = siteNetwork(host);
   const isNew = ![path('signingKey'), ...programs.map(path)].some((each) => existsSync(each));
@@ -92,10 +92,11 @@ export async function createSite(options: SiteOptions): Promise<CreatedSite> {
   const secrets = (await readIfExists(path('secret'))) ?? `${randomBytes(32).toString('base64url')}\n`;
   const secret = newestSecret(secrets, path('secret'));
   const keptToken = preset.hasToken ? await tokenToKeep(site, now, revocations) : undefined;
+  // An invalid compose file must fail before anything is written.
+  if (layout === 'compose') readPublishedPorts(directory);
+  await options.beforeWriting?.(preset);
 
   if (layout === 'compose') {
-    // An invalid compose file must fail before anything is written.
-    readPublishedPorts(directory);
     for (const mount of mounts) mkdirSync(join(directory, mount), { recursive: true });
     await createProject(directory);
   }

@@ -9,7 +9,6 @@ import { CommandError } from '../../command-error.ts';
 import { sitePaths } from '../file-table.ts';
 import { placeOf, type SiteLayout, siteFile, systemDirectory } from '../layout.ts';
 import type { SiteNetwork } from '../network.ts';
-import { type RecommendedSetting, recommendedSettings } from '../recommended-settings.ts';
 import type { Runtime } from '../runtime/runtime.ts';
 import { settingsSchemas } from '../settings.ts';
 import { type SettingChange, SettingsEditor, valueAt } from '../settings-editor.ts';
@@ -47,8 +46,21 @@ const alternatives: Readonly<Record<string, readonly string[]>> = {
   jwt_signing_key: ['jwt_signing_token'],
   'certificates.ca_cert': ['certificates.vault.url'],
   'certificates.ca_key': ['certificates.vault.url'],
-  'features.ed25519': ['features.jwt'],
+  'features.ed25519': ['features.ed25519', 'features.jwt'],
 };
+
+/** A conversion returns these to their safe defaults. */
+const guards = [
+  'node_keys',
+  'empty_store',
+  'require_newer_commit',
+  'keep_originals',
+  'cert_allowed_names',
+  'certificates.require_server_auth',
+];
+
+/** A conversion keeps the operator's duration, unless it is zero, which turns the guard off. */
+const timedGuards = ['backup_within', 'reconnect_timeout', 'update_catch_up'];
 
 /** @throws CommandError if an existing file would be invalid */
 export function buildSettings(
@@ -57,14 +69,14 @@ export function buildSettings(
   plan: SettingsPlan,
 ): BuiltSettings {
   const path = siteFile(plan.site, sitePaths[program], plan.layout);
-  const template = new SettingsEditor(templateOf(program, plan, existing === undefined));
+  const template = new SettingsEditor(templateOf(program, plan));
   const editor = existing?.editor ?? template;
   if (existing !== undefined) {
     for (const setting of template.names())
       if (!isKept(setting, editor, plan.preset)) editor.copy(setting, template);
     if (program === 'provisioner') removeObsolete(editor, plan);
+    if (program === 'provisioner' && plan.preset.isConversion) resetGuards(editor);
   }
-  if (program === 'provisioner') adopt(editor, plan.preset.recommended);
   const text = String(editor);
   if (existing === undefined) return { path, text, changes: undefined };
   assertValid(program, text, path, existing);
@@ -78,10 +90,7 @@ function isKept(setting: string, { values }: SettingsEditor, { hasToken }: Prese
   if (setting === 'jwt_file' && !hasToken)
     return has(setting) && !String(values.jwt_file).endsWith(sitePaths.token);
   // The stored secrets need the key in the file that the site has chosen.
-  if (setting === 'digest_key_file') return has(setting);
-  // The template has "publish" only if the site publishes, or is to be switched.
-  if (setting === 'publish') return false;
-  return has(setting) && recommendedSettings.some((each) => [each.setting, each.replaces].includes(setting));
+  return setting === 'digest_key_file' && has(setting);
 }
 
 function removeObsolete(editor: SettingsEditor, { preset, runtime, secretsDir }: SettingsPlan): void {
@@ -91,15 +100,18 @@ function removeObsolete(editor: SettingsEditor, { preset, runtime, secretsDir }:
   if (runtime !== 'manual' && editor.values.data_dir === 'data') editor.delete('data_dir');
 }
 
-function adopt(editor: SettingsEditor, recommended: readonly RecommendedSetting[]): void {
-  for (const { setting, value, reason, replaces } of recommended) {
-    editor.set(setting, value, reason);
-    if (replaces !== undefined) editor.delete(replaces);
-  }
+function resetGuards(editor: SettingsEditor): void {
+  const { values } = editor;
+  for (const setting of guards) editor.delete(setting);
+  for (const setting of timedGuards) if (/^0+[a-z]*$/.test(String(values[setting]))) editor.delete(setting);
+  // The trial's server tokens go, unless the operator has kept them for Choria by writing features.jwt beside them.
+  if (valueAt(values, 'features.jwt') === true) return;
+  editor.delete('features.jwt');
+  editor.delete('features.ed25519');
 }
 
-function templateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): string {
-  const text = flatTemplateOf(program, plan, isNewFile);
+function templateOf(program: Program, plan: SettingsPlan): string {
+  const text = flatTemplateOf(program, plan);
   if (plan.layout === 'flat') return text;
   const file = new SettingsFile(program, text, systemDirectory, 'flat');
   file.moveReferences('compose', (name) => placeOf(name, 'compose'));
@@ -110,17 +122,13 @@ function templateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): s
   return String(file);
 }
 
-function flatTemplateOf(program: Program, plan: SettingsPlan, isNewFile: boolean): string {
+function flatTemplateOf(program: Program, plan: SettingsPlan): string {
   const { network, preset } = plan;
   if (program === 'discovery') return discoveryYaml(network, preset.name, plan.isNew);
   if (program === 'agent') return agentYaml(network, preset.hasToken);
   const helperDirectory = plan.layout === 'flat' ? plan.site : join(systemDirectory, 'provisioner');
-  // An existing file without the setting has its default, and a change could lock its nodes out.
-  const starterNodeKeys = isNewFile ? 'optional' : 'off';
-  const adoptsNodeKeys = preset.recommended.some(({ setting }) => setting === 'node_keys');
   return provisionerYaml(network, preset.helper === 'starter' ? helperDirectory : undefined, {
     name: preset.name,
-    nodeKeys: adoptsNodeKeys ? undefined : starterNodeKeys,
     dataDir: plan.runtime === 'manual' ? 'data' : undefined,
     secretsDir: plan.secretsDir,
     hasToken: preset.hasToken,

@@ -2,26 +2,56 @@
 // site's own files and settings decide.
 
 import { existsSync } from 'node:fs';
-import { basename } from 'node:path';
+import { basename, isAbsolute } from 'node:path';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { maxFileBytes, readTextFile } from '../../../shared/files/text-file.ts';
 import { splitWords } from '../../../shared/process/shell-words.ts';
-import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { type ProvisioningClaims, readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
 import { sitePaths } from '../file-table.ts';
 import { hostPathOf, siteFile } from '../layout.ts';
 import type { ExistingSettings } from './existing-settings.ts';
 import { helperScript } from './templates.ts';
 
-/** Returns true if an existing site has the unlimited token, or has lost it while its settings still name it. */
-export function hasUnlimitedToken(site: string, { provisioner, agent }: ExistingSettings): boolean {
-  const path = siteFile(site, sitePaths.token);
-  const isLimited = ignoreErrors(() => readProvisioningToken(textOf(path)).isLimited);
-  if (isLimited !== undefined) return !isLimited;
-  const settings = provisioner?.editor.values;
-  // A production site has this setting, and its operator may have chosen the same name for a limited token.
-  if (settings?.empty_store !== undefined) return false;
-  const named = [settings?.expiry_files, agent?.editor.values.jwt_file].flat();
-  return named.some((each) => typeof each === 'string' && basename(each) === sitePaths.token);
+/** Returns true if an existing site has the unlimited token of `init`, or has lost it and still runs the starter helper. */
+export function hasUnlimitedToken(site: string, existing: ExistingSettings): boolean {
+  const settings = existing.provisioner?.editor.values;
+  const isLimited = isTokenLimited(site);
+  // The operator of a production site may have chosen the same file name for a token of their own.
+  if (isLimited === undefined) return namesToken(existing) && runsStarterHelper(site, settings?.helper);
+  if (isLimited) return false;
+  if (namesToken(existing)) return true;
+  // The settings that would name the token are lost, or older than expiry_files.
+  return settings?.expiry_files === undefined && existsSync(siteFile(site, sitePaths.signingKey));
+}
+
+/** Returns true if the site has anything left of a trial, even only the settings that name a deleted token. */
+export function hasTrialRemains(site: string, existing: ExistingSettings): boolean {
+  if (hasUnlimitedToken(site, existing)) return true;
+  if (runsStarterHelper(site, existing.provisioner?.editor.values.helper)) return true;
+  return isTokenLimited(site) === undefined && namesToken(existing);
+}
+
+/** Returns undefined if the file is missing or damaged. */
+function isTokenLimited(site: string): boolean | undefined {
+  return ignoreErrors(() => readProvisioningToken(textOf(siteFile(site, sitePaths.token))).isLimited);
+}
+
+/** `init` writes relative paths. An absolute one is from user data, if the site's machine is also a node. */
+function namesToken({ provisioner, agent }: ExistingSettings): boolean {
+  const paths = [provisioner?.editor.values.expiry_files, agent?.editor.values.jwt_file].flat();
+  return paths.some(
+    (path) => typeof path === 'string' && !isAbsolute(path) && basename(path) === sitePaths.token,
+  );
+}
+
+/** Returns the unlimited tokens in the site's token file and user data, or in copies of those files. */
+export function unlimitedTokensIn(paths: readonly string[]): ProvisioningClaims[] {
+  const tokens = paths
+    .filter((path) => [sitePaths.token, sitePaths.userData].some((name) => name === basename(path)))
+    .flatMap((path) => ignoreErrors(() => textOf(path).match(/\beyJ[\w.-]+/g)) ?? [])
+    .flatMap((text) => ignoreErrors(() => readProvisioningToken(text)) ?? [])
+    .filter(({ isLimited }) => !isLimited);
+  return [...new Map(tokens.map((token) => [token.fingerprint, token])).values()];
 }
 
 /** Returns true if the `helper` setting runs the starter helper, or names the site's helper.sh, which is missing. */

@@ -27,7 +27,6 @@ ${commonSettings('discovery', network)}${isNewSite ? heartbeats : ''}`;
 /** The provisioner's settings that differ between sites. An undefined one is left out. */
 export interface ProvisionerChoices {
   readonly name?: string | undefined;
-  readonly nodeKeys: string | undefined;
   readonly dataDir: string | undefined;
   /** Set if the site publishes its profiles. */
   readonly secretsDir?: string | undefined;
@@ -36,17 +35,18 @@ export interface ProvisionerChoices {
 }
 
 /**
- * Returns provisioner.yaml, without the recommended settings.
+ * Returns provisioner.yaml. It leaves every safeguard to the schema's defaults.
  *
  * @param helperDirectory the absolute path of the starter helper's directory, if the site has that helper
  */
 export function provisionerYaml(
   network: SiteNetwork,
   helperDirectory: string | undefined,
-  { name, nodeKeys, dataDir, secretsDir, hasToken = true }: ProvisionerChoices,
+  { name, dataDir, secretsDir, hasToken = true }: ProvisionerChoices,
 ): string {
   const data = dataDir === undefined ? '' : `data_dir: ${dataDir}\n`;
   const expiryFiles = [...(hasToken ? [sitePaths.token] : []), sitePaths.operatorCert, sitePaths.viewerCert];
+  const serverTokens = hasToken ? '  # Give each node a signed server token.\n  ed25519: true\n' : '';
   const fallback = helperDirectory === undefined ? '' : ", or else the helper's reply";
   const profiles =
     secretsDir === undefined
@@ -63,11 +63,7 @@ ${commonSettings('provisioner', network)}
 discovery: ${address(network.localHost, ports.discovery)}
 # The address at which nodes reach discovery, for user data that an admin creates on another machine.
 node_discovery: ${yamlValue(network.reportAddress)}
-${data}# Long enough for slow activation hooks and for a reboot.
-confirm_timeout: 10m
-# A node rolls an update back unless it can connect to discovery within this time after the hooks. 0s turns this off.
-reconnect_timeout: 2m
-
+${data}
 ${profiles}
 ${helperSetting(helperDirectory)}
 # The CAs that sign the nodes' TLS and SSH host certificates. "slipway ca show" prints what clients need.
@@ -75,25 +71,16 @@ certificates:
   ca_cert: ${sitePaths.nodeCa}
   ca_key: ${sitePaths.nodeCaKey}
   ssh_ca_key: ${sitePaths.sshCaKey}
-  require_server_auth: true
 
 features:
-  # Give each node its own key and a signed server token.
-  ed25519: true
-  # Let profiles and the helper deliver files.
+${serverTokens}  # Let profiles and the helper deliver files.
   files: true
 jwt_signing_key: ${sitePaths.signingKey}
 token_file: ${sitePaths.secret}
 # Encrypts the stored secrets, and keeps a copy of the store from revealing short secrets in delivered files.
 digest_key_file: ${sitePaths.digestKey}
-${nodeKeysSetting(nodeKeys)}# A node that was absent from a rollout receives the update if it returns within this time. 0s turns this off.
-update_catch_up: 30d
-# Nodes keep the original of each file that Slipway replaces, and restore it when their profile drops the file.
-keep_originals: true
 # Further credentials whose coming expiry is reported.
 expiry_files: [${expiryFiles.join(', ')}]
-# With features.pki, a node may request only its own name. List patterns here to allow more.
-cert_allowed_names: []
 `;
 }
 
@@ -215,14 +202,6 @@ function helperSetting(directory: string | undefined): string {
   return `# Runs for nodes that match no profile.
 # This is a command line, so the path is absolute. Update it if you move the directory.
 helper: ${yamlValue(quoteWord(join(directory, sitePaths.helper)))}
-`;
-}
-
-function nodeKeysSetting(mode: string | undefined): string {
-  if (mode === undefined) return '';
-  return `# Binds each name to the key of the first machine that enrols with it: off, optional or required.
-# "optional" also serves nodes without a key. Set "required" once every node has one.
-node_keys: ${mode}
 `;
 }
 

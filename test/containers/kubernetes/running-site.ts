@@ -33,7 +33,7 @@ export class RunningSite {
   #userData = '';
 
   /** Creates the site's directory and namespace. With several replicas, the caller adds the database's Secret. */
-  static async create(server: ApiServer, replicas = 1, isProduction = true): Promise<RunningSite> {
+  static async create(server: ApiServer, replicas = 1, hasHelper = false): Promise<RunningSite> {
     const operator = new Workstation(server);
     const path = join(operator.home, 'clock');
     mkdirSync(path);
@@ -52,7 +52,7 @@ export class RunningSite {
         provisioner: { ...withClock({}), replicas, secretDirectories: ['own'] },
         dashboard: { enabled: true },
       },
-      isProduction,
+      hasHelper,
     );
     return new RunningSite(operator, await DockerCluster.create(operator), clock);
   }

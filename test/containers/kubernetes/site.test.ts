@@ -89,8 +89,8 @@ describe.skipIf(!canRun)("the chart's pods", () => {
   });
 
   test('provision nodes, and renew them after a restore to a new volume', async () => {
-    // Unlike a production site, this one has the starter helper.
-    const site = await RunningSite.create(server, 1, false);
+    // This site also has a helper.
+    const site = await RunningSite.create(server, 1, true);
     await site.install();
     await expect.poll(() => dashboardNodes(site), patiently).toContain('web-1');
     site.switchOn('without-profile');

@@ -6,6 +6,7 @@ import { copyFileSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
 import { projectRoot } from '../../../cli/files/project-root.ts';
+import { helperScript } from '../../../cli/site/create/templates.ts';
 import { type SlipwayResult, slipway, testFolder } from '../../support/fakes/fake-terminal.ts';
 import type { ApiServer } from '../../support/kubernetes/api-server.ts';
 import { block } from '../guide.ts';
@@ -62,9 +63,13 @@ export class Workstation {
   }
 
   /** Creates a site and its namespace. */
-  async createSite(values: object, isProduction = true): Promise<void> {
+  async createSite(values: object, hasHelper = false): Promise<void> {
     const [init = ''] = guide('slipway init').split('\n');
-    await this.run(isProduction ? init : init.replace(' --production', ''), this.home);
+    await this.run(init, this.home);
+    if (hasHelper) {
+      this.write('helper.sh', helperScript);
+      await this.run('chmod +x helper.sh; echo "helper: $PWD/helper.sh" >>provisioner.yaml');
+    }
     await this.useNewNamespace();
     this.write('helm-values.yaml', JSON.stringify(values));
   }

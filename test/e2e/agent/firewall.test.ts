@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { freePorts } from '../../../cli/demo/launch/ports.ts';
 import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.ts';
+import { initNetworkedTrial } from '../../support/networked-trial.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Service, Site, slipway, timeoutMs } from './site.ts';
 
@@ -21,7 +22,7 @@ async function open(reconnectTimeout: string) {
   const nat = new Nat();
   const root = temporaryDirectory();
   const site = join(root, 'site');
-  await slipway(['init', site, '--host', natAddresses.site]);
+  await initNetworkedTrial(site, natAddresses.site);
   const run = (name: string, role: 'site' | 'node', env = {}) =>
     new Service([name, '--config', join(site, `${name}.yaml`)], env, nat.enter(role));
   const operator = async (...args: string[]) => {

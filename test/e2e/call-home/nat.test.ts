@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Nat, natAddresses, whyNoNat } from '../../support/e2e/nat.ts';
+import { initNetworkedTrial } from '../../support/networked-trial.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { Service, slipway } from '../agent/site.ts';
 
@@ -12,7 +13,7 @@ test('an agent behind a NAT that drops inbound connections is confirmed and repr
   if (obstacle !== undefined) skip(obstacle);
   const nat = new Nat();
   const site = join(temporaryDirectory(), 'site');
-  await slipway(['init', site, '--host', natAddresses.site]);
+  await initNetworkedTrial(site, natAddresses.site);
   const run = (name: string, role: 'site' | 'node', env = {}) =>
     new Service([name, '--config', join(site, `${name}.yaml`)], env, nat.enter(role));
   const operator = (...args: string[]) =>

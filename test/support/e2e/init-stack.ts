@@ -69,8 +69,7 @@ export async function prepareInitStack(options: InitStackOptions): Promise<Stack
   writeFileSync(join(directory, sitePaths.profiles), stringify({ profiles }), { mode: 0o600 });
 
   const network = siteNetwork({ kind: 'IP', name: '127.0.0.1' });
-  const kept = { nodeKeys: 'optional', dataDir: undefined };
-  const { helper, ...provisioner } = settingsOf(provisionerYaml(network, directory, kept));
+  const { helper, ...provisioner } = settingsOf(provisionerYaml(network, directory, { dataDir: undefined }));
   return await Stack.prepare({
     helper: String(helper),
     ...options,
