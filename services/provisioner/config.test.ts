@@ -200,6 +200,10 @@ describe("the provisioner's settings", () => {
     it(`refuse ${name}`, () => expect(loadError(yaml)).toMatch(message));
   }
 
+  it('read workers: 0 as the default', () => {
+    expect(load(`${minimal}workers: 0\n`).config.workers).toBe(64);
+  });
+
   it('accept features.ed25519 together with features.pki', () => {
     const yaml = `${minimal}features: {ed25519: true, pki: true}\njwt_signing_key: k\n`;
     expect(load(yaml).config.features).toMatchObject({ ed25519: true, pki: true });

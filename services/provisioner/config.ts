@@ -63,6 +63,7 @@ export type { EnrolmentSettings };
 
 /** The entries of `expiry_files`. @limit credentials A configuration error. */
 const maxExpiryFiles = 100;
+const defaultWorkers = 64;
 
 const common = commonFields({ listen: '0.0.0.0:7420', monitorPort: 7421 });
 
@@ -81,7 +82,10 @@ const fields = {
       'The expected sighting interval. If a discovery service has a longer `interval`, the provisioner ' +
         'uses the longer one.',
     ),
-  workers: wholeNumber(1).default(64).describe('The limit on concurrent runs.'),
+  workers: wholeNumber(0)
+    .transform((limit) => limit || defaultWorkers)
+    .default(defaultWorkers)
+    .describe('The limit on concurrent runs. 0 means the default, as in Choria.'),
   queue_limit: wholeNumber(1)
     .default(50_000)
     .describe('The limit on queued hosts. Excess hosts are dropped, and admitted at a later sighting.'),

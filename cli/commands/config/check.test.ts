@@ -86,7 +86,7 @@ describe('slipway config check', () => {
 
   test('prints every problem with its path', async () => {
     const path = file(
-      'tls: {mode: insecure}\nworkers: 0\nhlper: x\ndiscovery: [d:1]\nfeatures: {jwt: false}\n',
+      'tls: {mode: insecure}\nworkers: -1\nhlper: x\ndiscovery: [d:1]\nfeatures: {jwt: false}\n',
     );
     const { code, out, err } = await slipway(['config', 'check', 'provisioner', path]);
     expect({ code, out }).toEqual({ code: 2, out: '' });
