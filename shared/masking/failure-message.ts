@@ -11,6 +11,8 @@ import { maskSecrets } from './mask-secrets.ts';
 /** Starts the line that stands for output that an agent has withheld. */
 export const withheldPrefix = 'The output may contain a secret';
 
+const withheldNote = `${withheldPrefix} that the agent has not masked, so it is only in the agent's log on the node`;
+
 const hookResult = String.raw`(?:exited with code \d{1,3}|was killed by SIG[A-Z\d]+|timed out after [\d.dhms ]+)`;
 
 /**
@@ -43,7 +45,7 @@ export function maskFailure(message: string, values: readonly string[]): string 
 }
 
 /** Replaces the hooks' output, if there is any, with a note. */
-export function withoutOutput(message: string, note: string): string {
+export function withoutOutput(message: string): string {
   const lines = message.split('\n');
   // The failure's own summary follows the list of the files that were not restored.
   const summaryLines = message.startsWith(rollbackIncompletePrefix) ? 2 : 1;
@@ -54,7 +56,7 @@ export function withoutOutput(message: string, note: string): string {
   );
   if (kept.length === lines.length) return message;
   const summaries = kept.filter((line) => !line.endsWith(' printed:'));
-  return keepEnds([...summaries, note].join('\n'), maxActivationMessageBytes);
+  return keepEnds([...summaries, withheldNote].join('\n'), maxActivationMessageBytes);
 }
 
 /** Keeps the line breaks at both ends, which separate the output from the agent's lines. */

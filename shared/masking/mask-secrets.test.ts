@@ -1,7 +1,7 @@
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { lastBytes } from '../text.ts';
-import { maskFailure, withoutOutput } from './failure-message.ts';
+import { maskFailure, withheldPrefix, withoutOutput } from './failure-message.ts';
 import { maskSecrets } from './mask-secrets.ts';
 
 const runs = { seed: 1, numRuns: 150 };
@@ -111,14 +111,16 @@ test("keeps the agent's own lines, in which a mask would reveal the word", () =>
   expect(maskFailure(rollback.join('\n'), ['check'])).toBe(expected.join('\n'));
 });
 
+const note = expect.stringContaining(withheldPrefix);
+
 test('removes only the output, and adds no note if there is none', () => {
-  expect(withoutOutput(rollback.join('\n'), 'note')).toBe([rollback[0], rollback[2], 'note'].join('\n'));
-  expect(withoutOutput('cannot install the files', 'note')).toBe('cannot install the files');
+  expect(withoutOutput(rollback.join('\n')).split('\n')).toEqual([rollback[0], rollback[2], note]);
+  expect(withoutOutput('cannot install the files')).toBe('cannot install the files');
 });
 
 test("removes a hook's line that starts like the summary before a failed rollback", () => {
   const summary = 'hooks.check exited with code 1';
-  expect(withoutOutput(`${summary}\nbefore that: planted-value`, 'note')).toBe(`${summary}\nnote`);
+  expect(withoutOutput(`${summary}\nbefore that: planted-value`).split('\n')).toEqual([summary, note]);
 });
 
 test('stays within the size limit of a report', () => {

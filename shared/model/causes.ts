@@ -447,6 +447,12 @@ export const deferrals = {
     deferredBy: 'SOURCE',
     endsWithEdit: true,
   },
+  FACTS_MISSING: {
+    meaning: 'its agent could not collect a fact that it needs',
+    remedy:
+      "If this persists, look for facts_incomplete in the agent's log. Fix the cause, or set the fact in the node's facts_dir",
+    deferredBy: 'NODE',
+  },
   NODE_DEFERRED: {
     meaning: 'the node asked for a later attempt',
     remedy: "If this persists, check the agent's log",

@@ -31,7 +31,7 @@ async function setUp() {
   const rollBack = (changes = {}) => {
     node.bootNumber += 1;
     const { identity, bootId, runId } = node;
-    const activationFailure = { runId, message, ...changes };
+    const activationFailure = { runId, message, secretsMasked: true, ...changes };
     return eventMessage({
       type: NodeEventType.STARTUP,
       node: wireNode({ identity, bootId, address: nodes.addressOf(node), activationFailure }),

@@ -1,5 +1,6 @@
 // A program that prints the facts of this machine, one JSON object per line. The agent kills it after a
-// timeout and keeps the lines printed so far, so the facts that cannot block come first.
+// timeout and keeps the lines printed so far, so the facts that cannot block come first. shared/model/missing-facts.ts
+// lists the facts of each step.
 
 import { execFile, execFileSync } from 'node:child_process';
 import { writeSync } from 'node:fs';
@@ -7,6 +8,7 @@ import * as os from 'node:os';
 import { blockDevices } from 'systeminformation/linux/block-devices';
 import { cpu } from 'systeminformation/linux/cpu';
 import { system } from 'systeminformation/linux/system';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import { ignoreReloadSignals } from '../../../shared/process/early-signals.ts';
 import { restoreLibraryPath } from './library-path.ts';
 import { readMachineId } from './machine-id.ts';
@@ -53,9 +55,14 @@ await print(() => ({ network: { interfaces: readInterfaces() } }));
 
 await print(async () => {
   const { manufacturer, model, serial, uuid, virtual, virtualHost } = await system();
+  // systemd recognises more hypervisors and containers than systeminformation. It fails on bare metal.
+  const detected = ignoreErrors(() => execFileSync('systemd-detect-virt', { encoding: 'utf8' }).trim());
   return {
     dmi: { vendor: manufacturer, product: model, serial_number: serial, uuid },
-    virtualization: { virtual, type: virtualHost?.toLowerCase() },
+    virtualization: {
+      virtual: detected !== undefined || virtual,
+      type: detected ?? virtualHost?.toLowerCase(),
+    },
   };
 });
 
@@ -76,8 +83,3 @@ await print(async () => {
   const { manufacturer, physicalCores, processors } = await cpu();
   return { cpu: { vendor: manufacturer, cores: physicalCores, sockets: processors } };
 });
-
-// systemd recognises more hypervisors and containers than systeminformation. It fails on bare metal.
-await print(() => ({
-  virtualization: { virtual: true, type: execFileSync('systemd-detect-virt', { encoding: 'utf8' }).trim() },
-}));

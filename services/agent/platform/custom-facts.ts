@@ -1,11 +1,12 @@
 // Reads, merges and serialises facts. Maps and big integers keep key order and large numbers intact.
 
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { LineCounter, parseDocument } from 'yaml';
 import { whitespaceWarnings } from '../../../shared/config/whitespace.ts';
 import { messageOf } from '../../../shared/errors.ts';
 import { readTextFile } from '../../../shared/files/text-file.ts';
+import { allFacts, missingFactsKey } from '../../../shared/model/missing-facts.ts';
 
 export type FactMap = Map<string, unknown>;
 
@@ -14,12 +15,17 @@ const maxTotalBytes = 2 ** 20;
 
 /**
  * Merges the JSON and YAML files in a directory, in the order of their names. A file that cannot be used is
- * skipped with a warning.
+ * skipped with a warning, and marks all facts as missing.
  */
 export function readCustomFacts(directory: string, warn: (message: string) => void): FactMap {
   const facts: FactMap = new Map();
+  let isPartial = false;
+  const skip = (message: string) => {
+    warn(message);
+    isPartial = true;
+  };
   let remainingBytes = maxTotalBytes;
-  for (const name of listFactFiles(directory, warn)) {
+  for (const name of listFactFiles(directory, existsSync(directory) ? skip : warn)) {
     const path = join(directory, name);
     try {
       const parsed = parseFacts(
@@ -30,9 +36,10 @@ export function readCustomFacts(directory: string, warn: (message: string) => vo
       remainingBytes -= bytes;
       mergeFacts(facts, parsed);
     } catch (error) {
-      warn(`facts_dir: skipped ${path}: ${messageOf(error)}`);
+      skip(`facts_dir: skipped ${path}: ${messageOf(error)}`);
     }
   }
+  if (isPartial) facts.set(missingFactsKey, [allFacts]);
   return facts;
 }
 

@@ -8,6 +8,7 @@ import type { Clock } from '../../../shared/async/clock.ts';
 import { TokenBucket } from '../../../shared/async/token-bucket.ts';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { versionOf } from '../../../shared/files/file-version.ts';
+import { missingFactsIn } from '../../../shared/model/missing-facts.ts';
 import { type FactsSettings, readFactsJson } from './facts.ts';
 
 const maxAgeMs = 3_600_000;
@@ -67,7 +68,9 @@ export class FactsWatch {
   }
 
   #remember(json: string, indicators: string): void {
-    this.#last = { digest: digestOfFacts(json), indicators, at: this.#clock.monotonic() };
+    // Partial facts count as old, so that a later check collects them again.
+    const at = missingFactsIn(json).length > 0 ? Number.NEGATIVE_INFINITY : this.#clock.monotonic();
+    this.#last = { digest: digestOfFacts(json), indicators, at };
   }
 
   /** Returns the state of the facts that are cheap to read and likely to change. */

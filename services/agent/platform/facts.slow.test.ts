@@ -30,6 +30,8 @@ test('merges labels and facts_dir over the facts of this machine', { timeout: 30
   // On an overloaded machine the collector may time out, which is allowed but must be logged.
   if (warnings.length === 0) {
     expect(facts).toMatchObject({ kernel: { release: release() }, memory: { total_bytes: totalmem() } });
+    // The lookup of the fqdn has a timeout of its own.
+    expect([undefined, ['fqdn']]).toContainEqual(facts.missing_facts);
   }
 });
 
@@ -80,7 +82,7 @@ describe('facts_dir', () => {
     expect(warnings).toEqual([expect.stringContaining('line 1, column 6: a non-breaking')]);
   });
 
-  test('skips each unusable file with a warning that names it', () => {
+  test('skips each unusable file with a warning that names it, and marks all facts as missing', () => {
     const directory = directoryWith({
       'big.json': `{"a":"${'x'.repeat(2 ** 20)}"}`,
       'broken.json': '{"a": ',
@@ -92,7 +94,7 @@ describe('facts_dir', () => {
     mkdirSync(join(directory, 'folder.json'));
     execFileSync('mkfifo', [join(directory, 'pipe.yaml')]);
     const { json, warnings } = customFacts(directory);
-    expect(json).toBe('{"ok":true}');
+    expect(json).toBe('{"ok":true,"missing_facts":["*"]}');
     const names = [
       'big.json',
       'broken.json',

@@ -2,6 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
+import { missingFactsKey, uncollectedFacts } from '../../../shared/model/missing-facts.ts';
 import { modulePath } from '../../../shared/process/module-path.ts';
 import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.ts';
 import { nodeLibraryPath } from './library-path.ts';
@@ -15,7 +16,7 @@ export interface FactsSettings {
 /** Half of the provisioner's default rpc_timeout. */
 const collectTimeoutMs = 5_000;
 
-/** Returns the facts as a JSON object. Never rejects: a fact that cannot be read is omitted with a warning. */
+/** Returns the facts as a JSON object. Never rejects: a fact that cannot be read is listed in `missing_facts`. */
 export async function readFactsJson(
   settings: FactsSettings,
   warn: (message: string) => void,
@@ -23,8 +24,11 @@ export async function readFactsJson(
 ): Promise<string> {
   const command = [process.execPath, modulePath(import.meta.url, './collect-facts')] as const;
   const facts = await collectFacts(command, collectTimeoutMs, onCollectorFailed);
+  const collected: unknown = JSON.parse(stringifyFacts(facts));
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));
+  const missing = uncollectedFacts(collected, JSON.parse(stringifyFacts(facts)));
+  if (missing.length > 0) facts.getOrInsert(missingFactsKey, missing);
   return stringifyFacts(facts);
 }
 

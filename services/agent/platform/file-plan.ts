@@ -1,6 +1,6 @@
 // Turns a configuration into the list of files to install, and refuses it if installing would fail.
 
-import { statfsSync, statSync } from 'node:fs';
+import { constants, statfsSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { FilePlan, FilePlanRequest } from '../../../shared/agent/core/platform.ts';
 import { RefusedError, type Violation } from '../../../shared/agent/core/refusal.ts';
@@ -10,7 +10,7 @@ import { messageOf } from '../../../shared/errors.ts';
 import { findPathConflict, type NodeDirectory } from '../../../shared/model/node-files.ts';
 import { Accounts, mayAssign } from './accounts.ts';
 import { readJournal } from './journal.ts';
-import { linksIn, nearestExisting } from './paths.ts';
+import { linksIn, lstatIfExists, nearestExisting } from './paths.ts';
 import { Targets } from './targets.ts';
 import { type Directories, WritePolicy } from './write-policy.ts';
 
@@ -106,7 +106,12 @@ export async function planFiles(request: FilePlanRequest, directories: Directori
       file.owner || file.group ? undefined : request.renewed?.files.find(({ path }) => path === plan.path);
     // A conflict concerns two entries, so it has no index.
     const field = byTarget.has(plan.path) ? 'files' : `files[${index}].path`;
-    await attempt(field, () => addNamed(file.path, { ...(old ?? plan), content: file.content }));
+    // Only a helper's configuration leaves out `resetAttributes`.
+    const keepsMode = file.mode === undefined && !request.resetAttributes && !request.renewed;
+    await attempt(field, () => {
+      const privacy = keepsMode && isPrivateFile(plan.path) && { staysPrivate: true };
+      addNamed(file.path, { ...(old ?? plan), ...privacy, content: file.content });
+    });
   }
   const distinct = files.filter((file) => !repeats.has(file));
   if (violations.length === 0 && !request.renewed)
@@ -181,4 +186,9 @@ function diskFull(directory: string, detail: string): Error {
   return Object.assign(new Error(`no space left on the disk that holds ${directory}: ${detail}`), {
     code: 'ENOSPC',
   });
+}
+
+function isPrivateFile(path: string): boolean {
+  const stats = lstatIfExists(path);
+  return stats?.isFile() === true && (stats.mode & constants.S_IROTH) === 0;
 }

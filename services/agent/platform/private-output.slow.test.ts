@@ -1,3 +1,4 @@
+import { chmodSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
@@ -14,4 +15,16 @@ test("withholds a hook's output while a dropped file that was left in place hold
   node.hooks = { activate: 'cat $APP/password; false', rollback: 'true' };
   await node.provision({ files: [node.file('another')] });
   expect(await node.failure()).toMatch(/code 1\nThe output may contain a secret.*hook-failures.log$/);
+});
+
+test.each([
+  [0o640, /code 1\nThe output may contain a secret.*hook-failures.log$/],
+  [0o644, /code 1\nplanted$/],
+])("treats a helper's file by the mode %d that it keeps", async (mode, expected) => {
+  const node = new LinuxAgentHarness();
+  node.write('password', "the machine's own");
+  chmodSync(join(node.allowed, 'password'), mode);
+  node.hooks = { activate: 'cat $APP/password; false', rollback: 'true' };
+  await node.provision({ files: [node.file('password', 'planted')] });
+  expect(await node.failure()).toMatch(expected);
 });

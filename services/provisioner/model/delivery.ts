@@ -22,8 +22,10 @@ export interface Delivery {
   readonly configurationId?: RunId | undefined;
   /** True if the site has since refused the node or replaced its key. Only a reply that accepts it permits a renewal. */
   readonly refused?: true | undefined;
-  /** True if a profile has inserted secrets. */
+  /** True if the configuration has files with secrets. */
   readonly hasSecrets?: true | undefined;
+  /** True if the helper's configuration has none. Older releases stored neither flag for the helper. */
+  readonly isPublic?: true | undefined;
   /** Empty if the helper replied. */
   readonly profile: string;
   readonly revision: string;

@@ -79,8 +79,10 @@ export interface HelperReply {
   /** Set if the helper was not called. See ProfileReply. */
   readonly profile?: { readonly name: string; readonly revision: string };
   /** Set if the reply defers the node because nothing can configure it. */
-  readonly deferralCause?: 'NO_PROFILE' | 'NO_REVISION';
-  /** Set if a profile has inserted secrets. */
+  readonly deferralCause?: 'NO_PROFILE' | 'NO_REVISION' | 'FACTS_MISSING';
+  /** Set with FACTS_MISSING if the missing facts could select a profile that refuses the node. */
+  readonly mayRefuse?: boolean;
+  /** Set if a profile has inserted secrets. The helper's are implicit; see `secretUseOf`. */
   readonly secrets?: SecretUse;
   /** Set with `secrets`: those that the templates have evaluated for this node. */
   readonly secretNames?: readonly string[];

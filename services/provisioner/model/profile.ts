@@ -1,5 +1,6 @@
 // Defines the error and the reply of a profile, which answers in place of the helper.
 
+import { describeMissingFacts } from '../../../shared/model/missing-facts.ts';
 import type { HelperReply } from './helper.ts';
 
 export type ProfileFailureReason = 'PROFILE_FAILED' | 'SECRET_MISSING';
@@ -24,6 +25,13 @@ export class ProfileError extends Error {
 
   get detail(): string {
     return this.#detail ?? this.message;
+  }
+}
+
+/** A template has read a fact that the agent failed to collect. */
+export class MissingFactError extends ProfileError {
+  constructor(path: string) {
+    super(describeMissingFacts([path]));
   }
 }
 

@@ -52,9 +52,12 @@ export function secretPaths(
     0,
     planned.length - configuration.files.length - tlsKeysOf(configuration).length,
   );
-  return secrets?.paths
-    .flatMap((path) => plannedPath(configuration, planned, path) ?? [])
-    .concat(standard.flatMap((name) => others.find(({ path }) => basename(path) === name)?.path ?? []));
+  const paths = [
+    ...(secrets?.paths ?? []).flatMap((path) => plannedPath(configuration, planned, path) ?? []),
+    ...standard.flatMap((name) => others.find(({ path }) => basename(path) === name)?.path ?? []),
+    ...planned.filter(({ staysPrivate }) => staysPrivate).map(({ path }) => path),
+  ];
+  return paths.length > 0 ? [...new Set(paths)] : undefined;
 }
 
 function plannedPath(

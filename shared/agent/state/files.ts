@@ -13,10 +13,12 @@ export interface FileContent {
   readonly mode: number | undefined;
   readonly uid?: number | undefined;
   readonly gid?: number | undefined;
+  /** True if a helper's file keeps an existing mode with which others cannot read it. */
+  readonly staysPrivate?: boolean | undefined;
 }
 
 /** A directory that a configuration declares. */
-export type DirectoryPlan = Omit<FileContent, 'content'>;
+export type DirectoryPlan = Omit<FileContent, 'content' | 'staysPrivate'>;
 
 export interface Files {
   /** Returns the content, or undefined if the file does not exist. */

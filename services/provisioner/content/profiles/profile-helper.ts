@@ -8,8 +8,8 @@ import { type Identity, parseIdentity } from '../../../../shared/model/identity.
 import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.ts';
 import { ProfileError } from '../../model/profile.ts';
 import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.ts';
-import { parseReply } from '../helper/reply.ts';
 import {
+  deferral,
   type Evaluation,
   evaluateProfiles,
   type ProfileInput,
@@ -98,19 +98,18 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       signal.throwIfAborted();
       // The helper would configure the nodes that the profiles are meant to configure or refuse.
       if (profiles?.current.whyNone)
-        return this.#deferral('NO_REVISION', noRevisionMessage(profiles.current.whyNone));
+        return deferral(
+          profiles.current.revision,
+          'NO_REVISION',
+          noRevisionMessage(profiles.current.whyNone),
+        );
       return profiles && input && evaluate(withholding(profiles.current, withheld), input, reads);
     });
   }
 
   #unmatched(): Evaluation {
-    return this.#deferral('NO_PROFILE', 'no profile matches this node, and no helper is set');
-  }
-
-  #deferral(deferralCause: NonNullable<HelperReply['deferralCause']>, msg: string): Evaluation {
-    const text = JSON.stringify({ defer: true, msg });
-    const profile = { name: '', revision: this.#options.profiles?.current.revision ?? '' };
-    return { reply: { ...parseReply(text), profile, deferralCause }, text };
+    const revision = this.#options.profiles?.current.revision ?? '';
+    return deferral(revision, 'NO_PROFILE', 'no profile matches this node, and no helper is set');
   }
 
   /** Reads a helper's input, which may be handwritten. Without a valid identity, it matches no profile. */

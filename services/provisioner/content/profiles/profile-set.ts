@@ -1,13 +1,23 @@
 // A loaded set of profiles, and its evaluation for one node. Evaluation does no I/O and changes nothing.
+//
+// A fact that the agent failed to collect never decides anything: the node is deferred if a template reads it, or if a `match`
+// depends on it. For example, if `disks` is missing, `{labels: {role: db}, facts: {disks: ...}}` defers only the nodes with that label.
 
 import { isMap } from '../../../../shared/config/freeze.ts';
+import {
+  allFacts,
+  defineFact,
+  describeMissingFacts,
+  isMissingFact,
+  missingFactsOf,
+} from '../../../../shared/model/missing-facts.ts';
 import { matchesNamePattern } from '../../../../shared/model/name-pattern.ts';
 import { maxFilesBytes } from '../../../../shared/model/node-files.ts';
 import { Secret } from '../../../../shared/trust/secret.ts';
 import { claimAt, flattenConditions, lookUp } from '../../model/claim-conditions.ts';
 import { HelperError, type HelperInput, type HelperReply } from '../../model/helper.ts';
 import type { Inventory } from '../../model/inventory.ts';
-import { ProfileError, type ProfileReply } from '../../model/profile.ts';
+import { MissingFactError, ProfileError, type ProfileReply } from '../../model/profile.ts';
 import { tpmFields } from '../../model/tpm.ts';
 import { JsonError, parseJson, toPlain } from '../helper/json.ts';
 import { parseReply } from '../helper/reply.ts';
@@ -62,6 +72,11 @@ export interface ProfileInput extends Pick<HelperInput, 'identity' | 'claimsJson
   readonly labels: Readonly<Record<string, string>>;
 }
 
+interface NodeVariables extends Variables {
+  /** The paths of the facts that the agent failed to collect. Reading such a fact throws MissingFactError. */
+  readonly missingFacts: readonly string[];
+}
+
 /** The parts of a set that one evaluation has used. */
 export interface ProfileReads {
   /** The profile that matched. */
@@ -92,7 +107,7 @@ export class RenderError extends ProfileError {
 }
 
 /**
- * Returns the reply of the first profile that matches, or undefined if none does.
+ * Returns the reply of the first profile that matches, or undefined if none does. Defers a node that lacks a fact which it needs.
  *
  * @param reads is filled in, also if the evaluation fails
  * @throws ProfileError if that profile cannot produce a valid reply for this node
@@ -103,8 +118,9 @@ export function evaluateProfiles(
   reads?: ProfileReads,
 ): Evaluation | undefined {
   const variables = variablesOf(set, input);
-  const profile = set.profiles.find(({ settings }) => matches(settings.match, variables));
+  const profile = set.profiles.find(({ settings }) => mayMatch(settings.match, variables));
   if (profile === undefined) return undefined;
+  if (!isDecided(profile, variables)) return deferUndecided(set, profile, variables);
   const { name, vars, secrets: listed = [] } = profile.settings;
   if (reads) reads.profile = name;
   const shared = {
@@ -139,11 +155,44 @@ export function evaluateProfiles(
     if (!(cause instanceof ProfileError)) throw cause;
     if (reads && budget.hasTimedOut) reads.isVolatile = true;
     const msg = `${cause.message} (profile ${name})`;
+    if (cause instanceof MissingFactError && profile.settings.refuse === undefined)
+      return deferral(
+        set.revision,
+        'FACTS_MISSING',
+        `${cause.message}, which a template of the profile ${name} reads`,
+      );
     if (profile.settings.refuse === undefined) throw new RenderError(msg, profile.settings, cause);
     // A mistake in the reason must not let the node renew its credentials.
     const text = JSON.stringify({ refuse: true, msg: `the reason cannot be rendered: ${msg}` });
     return { reply: { ...parseReply(text), ...source }, text };
   }
+}
+
+/** Returns the reply for a node that nothing can configure now. */
+export function deferral(
+  revision: string,
+  deferralCause: NonNullable<HelperReply['deferralCause']>,
+  msg: string,
+): Evaluation {
+  const text = JSON.stringify({ defer: true, msg });
+  return { reply: { ...parseReply(text), profile: { name: '', revision }, deferralCause }, text };
+}
+
+/** @param first the first profile that may match */
+function deferUndecided(set: ProfileSet, first: Profile, variables: NodeVariables): Evaluation {
+  const { name, match } = first.settings;
+  const missing = variables.missingFacts.filter((each) =>
+    Object.keys(match.facts ?? {}).some((key) => isMissingFact([each], key)),
+  );
+  const msg = `${describeMissingFacts(missing)}, on which the match of the profile ${name} depends`;
+  const { reply, text } = deferral(set.revision, 'FACTS_MISSING', msg);
+  const candidates = set.profiles.filter(({ settings }) => mayMatch(settings.match, variables));
+  const last = candidates.findIndex((each) => isDecided(each, variables));
+  const reachable = last === -1 ? candidates : candidates.slice(0, last + 1);
+  const mayRefuse = reachable.some(
+    ({ settings }) => settings.refuse !== undefined || settings.shutdown !== undefined,
+  );
+  return { reply: { ...reply, mayRefuse }, text };
 }
 
 /** The keys of a profile that have another name in a reply. */
@@ -210,10 +259,15 @@ export function buildReply(
 function variablesOf(
   { data }: ProfileSet,
   { identity, labels, inventory, claimsJson, tpm, join }: ProfileInput,
-): Variables {
+): NodeVariables {
   const claims = readJson(claimsJson ?? '', "the token's claims");
   const extensions = (isMap(claims) && claims.extensions) || {};
-  let facts: unknown;
+  let read: ReturnType<typeof readFacts> | undefined;
+  // Facts can be large, and a node that goes to the helper may not need them.
+  const readOnce = () => {
+    read ??= readFacts(inventory.factsJson);
+    return read;
+  };
   return {
     identity,
     data: rowOf(data, identity),
@@ -221,12 +275,29 @@ function variablesOf(
     tpm: tpmFields(tpm) ?? undefined,
     join: join && { rule: join.rule, claims: readJson(join.claimsJson, "the JWT's claims") },
     labels,
-    // Facts can be large, and a node that goes to the helper may not need them.
+    get missingFacts() {
+      return readOnce().missing;
+    },
     get facts() {
-      facts ??= readJson(inventory.factsJson, "the node's facts") ?? {};
+      const { facts, missing } = readOnce();
+      if (missing.includes(allFacts)) throw new MissingFactError(allFacts);
       return facts;
     },
   };
+}
+
+/** Puts a getter that throws in place of each missing fact, so that neither `default` nor a loop can skip it. */
+function readFacts(factsJson: string): { readonly facts: unknown; readonly missing: readonly string[] } {
+  const facts = readJson(factsJson, "the node's facts") ?? {};
+  if (!isMap(facts)) return { facts, missing: [] };
+  const missing = missingFactsOf(facts);
+  for (const path of missing)
+    defineFact(facts, path, {
+      get: () => {
+        throw new MissingFactError(path);
+      },
+    });
+  return { facts, missing };
 }
 
 /**
@@ -245,12 +316,20 @@ export function readJson(text: string, description: string): unknown {
   }
 }
 
-function matches(match: Match, variables: Variables): boolean {
+/** Returns false if a condition of the profile's `match` reads a missing fact. */
+function isDecided({ settings }: Profile, variables: NodeVariables): boolean {
+  return !Object.keys(settings.match.facts ?? {}).some((key) => isMissingFact(variables.missingFacts, key));
+}
+
+/** Returns true if every condition holds or reads a missing fact. */
+function mayMatch(match: Match, variables: NodeVariables): boolean {
   if (match.identity !== undefined && !matchesAny(match.identity, variables.identity)) return false;
   if (!matchesJoin(match, variables)) return false;
   return (['data', 'extensions', 'tpm', 'labels', 'facts'] as const).every((group) =>
-    Object.entries(match[group] ?? {}).every(([key, globs = []]) =>
-      matchesAny(globs, lookUp(variables[group], group === 'data' ? columnName(key) : key)),
+    Object.entries(match[group] ?? {}).every(
+      ([key, globs = []]) =>
+        (group === 'facts' && isMissingFact(variables.missingFacts, key)) ||
+        matchesAny(globs, lookUp(variables[group], group === 'data' ? columnName(key) : key)),
     ),
   );
 }

@@ -48,21 +48,23 @@ function delivery(id: RunId, hasSecrets?: true): Delivery {
   return { runId: id, hasSecrets, profile: 'web', revision: 'r', credentials, digestKey: 'k', digests: {} };
 }
 
+const fromHelper = { ...delivery(runId), profile: '' };
+
 test.each([
-  ['keeps the output of a node without secrets', [delivery(runId)], true, message],
-  ['keeps the output on a restored site without profiles', [], false, message],
-  ['removes the output if the run delivered a secret', [delivery(runId, true)], true, withheld],
+  ['keeps the output of a node without secrets', [delivery(runId)], message],
+  ["keeps the output of a helper's public files", [{ ...fromHelper, isPublic: true as const }], message],
+  ["removes the output if an older release stored the helper's delivery", [fromHelper], withheld],
+  ['removes the output if the run delivered a secret', [delivery(runId, true)], withheld],
   [
     'removes the output if the run dropped the last secret of the site',
     [delivery(earlierRunId, true), delivery(runId)],
-    true,
     withheld,
   ],
-  ['removes the output if a site with profiles has lost the delivery', [], true, withheld],
-])('%s', async (_title, stored, hasProfiles, expected) => {
+  ['removes the output if the site has lost the delivery', [], withheld],
+])('%s', async (_title, stored, expected) => {
   const { deliveries } = memoryDeliveries();
   for (const each of stored) await deliveries.store(node.identity, each);
-  const { filter, passed } = setUp((record, id) => deliveries.mayHaveSecrets(record, id, hasProfiles));
+  const { filter, passed } = setUp((record, id) => deliveries.mayHaveSecrets(record, id));
   filter.handle(failure());
   await vi.waitFor(() => expect(passed).toEqual([expected]));
 });

@@ -1,7 +1,8 @@
 // Removes the hooks' output from a node's failure if it may contain a secret, before anything can log, store or show it.
 //
 // Only the agent masks secrets. If the node may have secrets and its agent has not set `secrets_masked`, only the failure's
-// summary remains. For example, an agent cannot mask a password if a template inserts only a part of it.
+// summary remains. For example, an agent cannot mask a password if it comes from the helper, or if a template
+// inserts only a part of it.
 //
 // Only the stored deliveries show whether a node may have secrets, because its files can outlast the profile that listed
 // them. The node's later events wait for that read, to keep their order.
@@ -28,9 +29,6 @@ export interface OutputFilterOptions extends Pick<Runtime, 'clock' | 'log' | 'si
  * @limit agent A failure that the agent has not masked keeps only its summary.
  */
 const lookupTimeoutMs = 5_000;
-
-const withheldNote =
-  "The output may contain a secret that the agent has not masked, so it is only in the agent's log on the node";
 
 export class OutputFilter {
   readonly #options: OutputFilterOptions;
@@ -103,7 +101,7 @@ function unmaskedFailureIn(event: NodeEvent): ActivationFailure | undefined {
   if (failure === undefined) return undefined;
   // The agent masks only its hooks' output, and not that of a new agent's trial.
   if (failure.secretsMasked && failure.cause !== 'AGENT_UPGRADE_FAILED') return undefined;
-  const hasOutput = withoutOutput(failure.message, withheldNote) !== failure.message;
+  const hasOutput = withoutOutput(failure.message) !== failure.message;
   return hasOutput ? failure : undefined;
 }
 
@@ -117,7 +115,7 @@ function failureIn(event: NodeEvent): ActivationFailure | undefined {
 function withoutUnmaskedOutput(event: NodeEvent): NodeEvent {
   const failure = unmaskedFailureIn(event);
   if (failure === undefined) return event;
-  const summarised = { ...failure, message: withoutOutput(failure.message, withheldNote) };
+  const summarised = { ...failure, message: withoutOutput(failure.message) };
   if (event.type === 'PROVISIONED') return { ...event, updateFailure: summarised };
   return 'activationFailure' in event ? { ...event, activationFailure: summarised } : event;
 }

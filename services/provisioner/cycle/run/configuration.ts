@@ -6,6 +6,7 @@ import type { CredentialList } from '../../../../shared/model/installation.ts';
 import type { IssuedCertificates } from '../../model/certificate-request.ts';
 import type { HelperReply } from '../../model/helper.ts';
 import type { Configuration } from '../../model/node-agent.ts';
+import { secretUseOf } from '../../model/secret-use.ts';
 import { valuesForAgent } from './secret-values.ts';
 
 /** The server token and encrypted key issued to a node. */
@@ -52,6 +53,7 @@ const nothing = Buffer.alloc(0);
 /** Builds the Configure payload without validating it. */
 export function configurationFrom(input: ConfigurationInput): Configuration {
   const { reply, credentials, certificates, csrSslDir, keyDirectory } = input;
+  const secrets = secretUseOf(reply);
   const values = input.masksSecrets ? valuesForAgent(reply) : undefined;
   return {
     configurationJson: encodeStrings(reply.configuration),
@@ -68,7 +70,7 @@ export function configurationFrom(input: ConfigurationInput): Configuration {
     directories: reply.directories,
     ...(certificates?.tlsKey && { tlsKey: certificates.tlsKey }),
     ...(certificates?.namedKeys && { namedKeys: certificates.namedKeys }),
-    ...(reply.secrets && { secrets: { ...reply.secrets, ...(values && { values }), salt: randomBytes(32) } }),
+    ...(secrets && { secrets: { ...secrets, ...(values && { values }), salt: randomBytes(32) } }),
     ...(reply.managed && { managedJson: JSON.stringify(reply.managed) }),
     ...(input.keepOriginals && { keepOriginals: true }),
     ...(input.resetAttributes && { resetAttributes: true }),

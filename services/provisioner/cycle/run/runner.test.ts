@@ -85,6 +85,7 @@ describe('a successful run', () => {
         opaPolicies: new Map([['x.rego', 'r']]),
         files: [],
         directories: [],
+        secrets: { paths: [], standardFiles: true, salt: expect.any(Buffer) },
       },
     ]);
   });

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { Secret } from '../../../../shared/trust/secret.ts';
 import { parseReply } from '../../content/helper/reply.ts';
+import { configurationFrom } from './configuration.ts';
 import { valuesForAgent } from './secret-values.ts';
 
 function isListed(value: string, content: string): boolean {
@@ -29,4 +30,22 @@ test('does not tell the agent more than its files have', () => {
 test('does not tell the agent values that exceed the limit', () => {
   const value = '~'.repeat(256 * 1_024 + 1);
   expect(isListed(value, value)).toBe(false);
+});
+
+const file = (mode?: string) => ({ path: '/etc/app/a', content: 'x', mode });
+
+test.each([
+  [{ configuration: { a: 'b' } }, { paths: [], standardFiles: true }],
+  [{ files: [file('0640')] }, { paths: ['/etc/app/a'], standardFiles: false }],
+  [
+    { files: [file('0644')], directories: [{ path: '/etc/app/', mode: '0750' }] },
+    { paths: ['/etc/app/a'], standardFiles: false },
+  ],
+  [{ files: [file('0644')], directories: [{ path: '/etc/ap', mode: '0700' }] }, undefined],
+  [{ files: [file()] }, undefined],
+])("marks the secrets in the helper's reply %j, without values", (json, expected) => {
+  const reply = parseReply(JSON.stringify(json), { filesEnabled: true });
+  const node = { credentials: undefined, csrSslDir: '', keyDirectory: '', masksSecrets: true };
+  const { secrets } = configurationFrom({ ...node, reply });
+  expect(secrets).toEqual(expected && { ...expected, salt: expect.any(Buffer) });
 });

@@ -12,7 +12,7 @@ const maxContentBytes = 2 ** 20;
 
 /**
  * Returns the values only if the node can read each of them from its files and settings anyway. A template may insert just a
- * hash or a part of a secret, and a supplied key travels encrypted.
+ * hash or a part of a secret, and a supplied key travels encrypted. The values of a helper's secrets are unknown.
  */
 export function valuesForAgent(reply: HelperReply): readonly NamedSecret[] | undefined {
   const { secrets, secretValues = [], files, configuration } = reply;

@@ -60,7 +60,7 @@ export function createScheduler(
 }
 
 export function createIntake(
-  { profiles, records, recordedEvents, logId, runtime, runsRuntime }: Base,
+  { records, recordedEvents, logId, runtime, runsRuntime }: Base,
   { dial, timeouts, idleStreams, nodeKeys }: Network,
   { confirmations, deliveries, owns }: Runs,
   scheduler: Scheduler,
@@ -96,7 +96,7 @@ export function createIntake(
     ...runsRuntime,
     intake,
     recordOf: records.get,
-    mayHaveSecrets: (record, runId) => deliveries.mayHaveSecrets(record, runId, profiles !== undefined),
+    mayHaveSecrets: (record, runId) => deliveries.mayHaveSecrets(record, runId),
     owns,
   });
 }

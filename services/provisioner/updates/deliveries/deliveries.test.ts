@@ -17,7 +17,7 @@ import { matchDeliveries } from '../../model/delivery-match.ts';
 import { changesBetween, isUnchanged } from '../../model/update-changes.ts';
 import { decodeEntry, encodeEntry } from './delivery-entry.ts';
 import { readDigestKeyFile } from './digest-key.ts';
-import { lacksAgentCheck } from './stored-input.ts';
+import { lacksAgentCheck, storedFacts } from './stored-input.ts';
 
 const n1 = identity('n1');
 const run = (id: string) => id as RunId;
@@ -272,4 +272,20 @@ test('adds the check of the agent to a stored input that lacks it, although the 
   expect(await isLacking()).toEqual([true]);
   await deliveries.storeFacts(n1, input.inventory, { nodeHasOldAgent: true });
   expect(await isLacking()).toEqual([false]);
+});
+
+test.each([
+  ['{"rack":2,"missing_facts":["dmi.uuid"]}', '{"rack":2,"dmi":{"uuid":9007199254740993}}'],
+  ['{"missing_facts":["*"]}', '{"rack":1,"dmi":{"uuid":9007199254740993}}'],
+  ['{"rack":2}', '{"rack":2}'],
+])('stores the facts %s as %s, so that only a complete collection loses one', async (factsJson, expected) => {
+  const { deliveries } = memoryDeliveries();
+  const { inventory } = inputFor('n1');
+  const first = { ...inventory, factsJson: '{"rack":1,"dmi":{"uuid":9007199254740993}}' };
+  await deliveries.store(
+    n1,
+    await deliveries.describe(run('a'), { identity: n1, inventory: first }, replyOf()),
+  );
+  await deliveries.storeFacts(n1, { ...inventory, factsJson, factsDigest: 'new' });
+  expect(storedFacts(n1, await find(deliveries, run('a')))).toBe(expected);
 });

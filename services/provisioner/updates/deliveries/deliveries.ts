@@ -10,6 +10,7 @@ import type { HelperInput, HelperReply, NodeSupport } from '../../model/helper.t
 import type { Inventory } from '../../model/inventory.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
 import type { Runtime } from '../../model/runtime.ts';
+import { secretUseOf } from '../../model/secret-use.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
 import type { NodeRecordStore } from '../../state/store/node-record-store.ts';
 import { Space } from '../../state/store/space.ts';
@@ -22,7 +23,7 @@ import {
 } from './delivery-entry.ts';
 import { storedDigestKey } from './digest-key.ts';
 import { digestsOf, keyedDigest } from './digests.ts';
-import { lacksAgentCheck, packInput, unpackInput } from './stored-input.ts';
+import { keepingFacts, lacksAgentCheck, packInput, unpackInput } from './stored-input.ts';
 
 export interface StoredDeliveriesOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly config: {
@@ -63,11 +64,13 @@ export class StoredDeliveries implements Deliveries {
   }
 
   async describe(runId: RunId, input: HelperInput, reply: HelperReply): Promise<Delivery> {
+    const hasSecrets = secretUseOf(reply) !== undefined;
     return {
       runId,
       profile: reply.profile?.name ?? '',
       revision: reply.profile?.revision ?? '',
-      ...(reply.secrets && { hasSecrets: true }),
+      ...(hasSecrets && { hasSecrets }),
+      ...(!hasSecrets && reply.profile === undefined && { isPublic: true }),
       input: packInput(input),
       factsDigest: input.inventory.factsDigest,
       ...(await this.digest(input.identity, reply)),
@@ -129,18 +132,17 @@ export class StoredDeliveries implements Deliveries {
 
   /**
    * Returns true if a node may have had secrets during a run. If the store has lost that run's delivery or the installed
-   * one, as after a restore, it may have lost a secret too. Only profiles have secrets.
+   * one, as after a restore, it may have lost a secret too.
    *
    * @throws the store's error
    */
-  async mayHaveSecrets(record: NodeRecord, runId: RunId, hasProfiles: boolean): Promise<boolean> {
-    if (!this.isEnabled) return false;
+  async mayHaveSecrets(record: NodeRecord, runId: RunId): Promise<boolean> {
+    if (!this.isEnabled) return true;
     const stored = await this.list(record.identity);
-    if (stored.some(({ hasSecrets }) => hasSecrets)) return true;
+    if (stored.some(mayHoldSecrets)) return true;
     const match = matchRecord(stored, record);
     const needed = [stored.find((each) => each.runId === runId), ...(match ? [match.installed] : [])];
-    const isLost = needed.some((each) => each === undefined || !hasKnownFiles(each));
-    return isLost && hasProfiles;
+    return needed.some((each) => each === undefined || !hasKnownFiles(each));
   }
 
   /** Returns the input of a node's newest delivery, as an update would send it. @throws the store's error */
@@ -174,7 +176,7 @@ export class StoredDeliveries implements Deliveries {
     let wasAbsent = false;
     const written = await this.#entries.at(identity).update((entry) => {
       const stored = decodeEntry(entry);
-      const next = change(stored);
+      const next = change(stored).map((delivery) => keepingFacts(identity, delivery, stored));
       wasAbsent = entry === undefined;
       if (next.every((delivery) => stored.includes(delivery))) return entry;
       return encodeEntry(next, { ...entry, storedAt: this.#options.clock.now() });
@@ -195,4 +197,9 @@ export class StoredDeliveries implements Deliveries {
       await Promise.all(orphans.map(({ key, version }) => ages.at(key).deleteIf(version)));
     }
   }
+}
+
+function mayHoldSecrets(delivery: Delivery): boolean {
+  const { hasSecrets, isPublic, profile } = delivery;
+  return hasSecrets ?? (profile === '' && hasKnownFiles(delivery) && !isPublic);
 }

@@ -79,6 +79,7 @@ export const deliveryEntrySchema = z.object({
       renewal: z.literal(true).optional(),
       refused: z.literal(true).optional(),
       hasSecrets: z.literal(true).optional(),
+      isPublic: z.literal(true).optional(),
       profile: text,
       revision: text,
       credentialExpiresAt: z.number().optional(),

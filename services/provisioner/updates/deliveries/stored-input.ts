@@ -5,6 +5,7 @@ import * as z from 'zod';
 import { architectures } from '../../../../shared/agent/state/managed-settings.ts';
 import { fileRulesSchema } from '../../../../shared/model/file-rules.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
+import { missingFactsIn, withEarlierFacts } from '../../../../shared/model/missing-facts.ts';
 import type { Delivery } from '../../model/delivery.ts';
 import type { HelperInput } from '../../model/helper.ts';
 import type { NodeRecord } from '../../model/node-record.ts';
@@ -87,6 +88,22 @@ export function unpackInput(
   } catch {
     return undefined;
   }
+}
+
+/** Fills in the facts that a new input misses from the stored one, so that a busy machine does not change its plans. */
+export function keepingFacts(identity: Identity, delivery: Delivery, stored: readonly Delivery[]): Delivery {
+  if (stored.length === 0 || stored.some(({ input }) => input === delivery.input)) return delivery;
+  const input = unpackInput(delivery.input ?? '', { identity });
+  if (input === undefined || missingFactsIn(input.inventory.factsJson).length === 0) return delivery;
+  const earlier = storedFacts(identity, stored.at(-1));
+  if (earlier === undefined) return delivery;
+  const factsJson = withEarlierFacts(input.inventory.factsJson, earlier);
+  return { ...delivery, input: packInput({ ...input, inventory: { ...input.inventory, factsJson } }) };
+}
+
+/** Returns the facts in a delivery's input as JSON, if it has an input. */
+export function storedFacts(identity: Identity, delivery: Delivery | undefined): string | undefined {
+  return unpackInput(delivery?.input ?? '', { identity })?.inventory.factsJson;
 }
 
 /** Returns true if a release before 0.7.0 stored the input, which then does not show whether the node's agent is too old. */

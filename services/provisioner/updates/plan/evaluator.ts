@@ -218,6 +218,8 @@ export class Evaluator {
     const mayCallHelper = purpose === 'PLAN' && !incomparable && !failureIfUnmatched && !isSkipped;
     const answer = await this.#ask(input, record, mayCallHelper, evaluation);
     if (answer.kind === 'FAILED') return answer.verdict;
+    if (answer.kind === 'REPLY' && answer.reply.deferralCause === 'FACTS_MISSING')
+      return { result: 'DEFERRED', reason: 'FACTS_MISSING', message: answer.reply.msg };
 
     const profile = answer.kind === 'REPLY' ? answer.reply.profile?.name : undefined;
     if (!profile && failureIfUnmatched)

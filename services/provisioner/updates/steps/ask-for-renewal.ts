@@ -34,7 +34,7 @@ const unknownFiles = { profile: '', revision: '', digestKey: '', digests: {} };
 /**
  * Uses the names and claims that the site delivered last, or those of the reply if that delivery is lost. The helper or
  * profile can still refuse the node, but its failure or deferral prevents only a renewal that needs its reply, or that
- * of a node which it has refused.
+ * of a node which it has refused, or might refuse if no fact were missing.
  */
 export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
   const { runId } = run.update;
@@ -63,7 +63,8 @@ export async function askForRenewal(run: UpdateRun): Promise<UpdateStepResult> {
   const helperSigns = ids.includes('HELPER_CERTIFICATE');
   const isGranted = due.some((each) => ids.includes(credentialId(each)));
   const lacksGrant = !isGranted && !hasKnownFiles(grant);
-  const needsReply = helperSigns || hasFixedExpiry || lacksGrant || match.isRefused || run.reply?.shutdown;
+  const mayBeRefused = match.isRefused || run.reply?.shutdown || run.reply?.mayRefuse;
+  const needsReply = helperSigns || hasFixedExpiry || lacksGrant || mayBeRefused;
   if (fresh === undefined && needsReply) return asked;
   const update = `run "slipway update ${run.task.node.identity}"`;
   const fail = (why: string, remedy = update) => endUpdate(notUpdatable(`${why}; ${remedy}`));

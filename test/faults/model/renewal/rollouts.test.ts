@@ -212,6 +212,24 @@ describe('the plan', () => {
     expect(await roll()).toMatchObject({ updated: '++++' });
   });
 
+  test.each([true, false])(
+    'an update waits for a fact that timed out (profiles: %s)',
+    async (hasProfiles) => {
+      const complete = '{"dmi":{"vendor":"Dell"}}';
+      let factsJson = complete;
+      const { site, update, updated } = await open({ hasProfiles, factsJson: () => factsJson });
+      if (hasProfiles) site.overrides[n1] = { match: { identity: n1, facts: { 'dmi.vendor': 'Dell' } } };
+      await site.edit({});
+      factsJson = '{"missing_facts":["dmi.vendor"]}';
+      const message = expect.stringContaining('facts.dmi.vendor');
+      expect(await update(n1)).toMatchObject({ state: 'FAILED', reason: 'DEFERRED', message });
+      expect(updated()).toBe('----');
+      factsJson = complete;
+      await update(n1);
+      expect(updated()).toBe('+---');
+    },
+  );
+
   test.each([
     ['fails', 'PLAN_CHANGED'],
     ['varies', 'REMOVAL_NOT_PLANNED'],

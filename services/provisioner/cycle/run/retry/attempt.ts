@@ -2,9 +2,10 @@
 // must end.
 
 import type { Timer } from '../../../../../shared/async/clock.ts';
-import { maskFailure } from '../../../../../shared/masking/failure-message.ts';
+import { maskFailure, withoutOutput } from '../../../../../shared/masking/failure-message.ts';
 import type { StepName } from '../../../model/event.ts';
 import { type CallFailure, type CallLimits, NodeCallError } from '../../../model/node-agent.ts';
+import { secretUseOf } from '../../../model/secret-use.ts';
 import type { NodeRpc } from '../../node-client/node-client.ts';
 import { rpcOf } from '../progress.ts';
 import type { RunContext } from '../run-context.ts';
@@ -87,9 +88,15 @@ async function send<T>(
   }
 }
 
-/** A node's refusal could quote the configuration, or the output of its upgrade hook. */
-function masked({ reply }: RunContext, failure: CallFailure): CallFailure {
-  if (failure.kind !== 'STATUS' || reply?.secretValues === undefined) return failure;
+/**
+ * A node's refusal could quote the configuration, or the output of its upgrade hook. That hook can read a helper's secrets
+ * only on a node that was configured before.
+ */
+function masked({ reply, task }: RunContext, failure: CallFailure): CallFailure {
+  if (failure.kind !== 'STATUS' || reply === undefined) return failure;
+  if (reply.profile === undefined && task.previous !== undefined && secretUseOf(reply) !== undefined)
+    return { ...failure, message: withoutOutput(failure.message) };
+  if (reply.secretValues === undefined) return failure;
   const values = reply.secretValues.map(({ value }) => value.reveal());
   return { ...failure, message: maskFailure(failure.message, values) };
 }

@@ -1,5 +1,6 @@
-// GET_INVENTORY step: fetches the node's facts for the helper, unless a cached inventory is still fresh.
+// GET_INVENTORY step: fetches the node's facts for the helper, unless a cached inventory is fresh and complete.
 
+import { missingFactsIn } from '../../../../../shared/model/missing-facts.ts';
 import { inventoryTtlIntervals } from '../../../model/inventory.ts';
 import { asCaller, callNode } from '../retry/retry-loop.ts';
 import { cacheFetched, type RunContext, type StepResult } from '../run-context.ts';
@@ -7,7 +8,8 @@ import { cacheFetched, type RunContext, type StepResult } from '../run-context.t
 export async function getInventory(run: RunContext, maxAttempts: number): Promise<StepResult> {
   const cached = run.fetched?.inventory;
   const ttlMs = inventoryTtlIntervals * run.intervalMs();
-  if (cached !== undefined && run.clock.monotonic() - cached.fetchedAt < ttlMs) {
+  const isFresh = cached !== undefined && run.clock.monotonic() - cached.fetchedAt < ttlMs;
+  if (isFresh && missingFactsIn(cached.value.factsJson).length === 0) {
     run.inventory = cached.value;
     return { kind: 'SKIPPED' };
   }
