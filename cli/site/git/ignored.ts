@@ -1,6 +1,7 @@
 // Finds the untracked files that git ignores.
 
 import { join } from 'node:path';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import type { Git } from './run.ts';
 
 const listIgnored = ['ls-files', '-z', '--others', '--ignored', '--exclude-standard'];
@@ -26,7 +27,9 @@ function sudoCallerIgnoreFile(git: Git): string | undefined {
   if (!given || process.geteuid?.() !== 0) return undefined;
   const readPath = (key: string, fallback: string, env: NodeJS.ProcessEnv = {}) =>
     git.list(['config', '-z', '--type=path', `--default=${fallback}`, '--get', key], '\0', { env })[0] ?? '';
-  const home = readPath('slipway.unset', given);
+  const home = ignoreErrors(() => readPath('slipway.unset', given));
+  // A container can inherit the name of a user that it does not have.
+  if (home === undefined) return undefined;
   const env = { HOME: home, XDG_CONFIG_HOME: undefined, GIT_CONFIG_GLOBAL: undefined };
   return readPath('core.excludesFile', join(home, '.config/git/ignore'), env);
 }

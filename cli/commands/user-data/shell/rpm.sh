@@ -27,14 +27,16 @@ end_lock_wait() {
 
 # dnf runs in the foreground, so that a signal does not end the script during a transaction. The machine's settings could hide
 # or colour the plan.
-run_dnf() (
+become_dnf() {
   # shellcheck disable=SC2016 # This prints the ID of the subshell, which dnf takes over.
   pid=$(exec /bin/sh -c 'echo $PPID')
-  (exec >/dev/null 2>&1; end_lock_wait "$pid") &
+  (exec >/dev/null 2>&1 3>&-; end_lock_wait "$pid") &
   for each; do shift; set -- "$@" "$(rpm_name "$each")"; done
   # shellcheck disable=SC2086 # The flags can be empty.
-  exec dnf "$@" --setopt=exit_on_lock=True --setopt=debuglevel=2 --setopt=color=never $dnf_repositories $dnf_signature
-)
+  exec dnf "$@" --setopt=exit_on_lock=True --setopt=debuglevel=2 --setopt=color=never $dnf_repositories $dnf_signature 2>&3 3>&-
+}
+# Only dnf gets standard error, because the shell would report there that it has been killed.
+run_dnf() { (become_dnf "$@"); } 3>&2 2>/dev/null
 
 rpm_has() { rpm -q --quiet "$(rpm_name "$1")"; }
 rpm_has_provider() { rpm -q --quiet --whatprovides "$1"; }
