@@ -32,6 +32,8 @@ export function describeChanges(site: string, created: CreatedSite, runtime: Run
   else if (settings.some(({ changes }) => changes?.length))
     lines.push('All other settings in the existing files were kept.');
   const notes: string[] = [];
+  if (preset.isConversion)
+    notes.push('A safeguard that is not set, such as node_keys, has its safe default.');
   if (created.newDigestKey !== undefined)
     notes.push(
       `Created a new key in ${created.newDigestKey}. If the site had another, put that back, because the stored secrets need it. Otherwise, plans list each node as unknown until its next update.`,
