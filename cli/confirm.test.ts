@@ -78,6 +78,9 @@ const scenarios: Readonly<Record<string, readonly Scenario[]>> = {
     opening({}),
   ],
   'identity retire': [remote(['--token', hash], { ListIdentities: { bindings: [{ identity: 'n1' }] } })],
+  init: [
+    { args: async (folder) => [await trialSite(folder), '--host', '127.0.0.1', '--force', '--production'] },
+  ],
   'operator revoke': [
     remote(['eve'], { ListOperators: { certificates: [{ name: 'eve', role: 'admin', keyHash: hash }] } }),
     remote([hash]),
@@ -160,6 +163,7 @@ test.each([
       'commands/identity/approve.ts',
       'commands/identity/change.ts',
       'commands/identity/open.ts',
+      'commands/init/unlimited-token.ts',
       'commands/operator/revoke.ts',
       'confirm.ts',
       'rollout/start.ts',

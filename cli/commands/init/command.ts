@@ -15,6 +15,7 @@ import { isAdminCertificate } from '../../site/certs/inspect.ts';
 import { contextOf, operatorContext, saveSiteContext } from '../../site/context.ts';
 import { createSite } from '../../site/create/create-site.ts';
 import { siteDirectories, sitePaths } from '../../site/file-table.ts';
+import { reportingGrants } from '../../site/grants.ts';
 import { type Host, parseHost } from '../../site/hosts.ts';
 import { isOnKubernetes, isSite, layoutOf, siteFile } from '../../site/layout.ts';
 import { siteNetwork } from '../../site/network.ts';
@@ -118,22 +119,24 @@ async function initSite(directory: string, options: Options, terminal: Terminal)
   const isReplaced = isSite(directory) || existsSync(siteFile(site, sitePaths.operatorCert));
   const { assumeNotRevoked } = options;
   let offer: TokenOffer | undefined;
-  const created = await createSite({
-    directory,
-    host: options.host,
-    name: options.name,
-    force: options.force === true,
-    production: options.production === true,
-    publish: (options.publish ?? options.kubernetes ?? options.production) === true,
-    runtime,
-    isRootless: engine?.isRootless,
-    revocations: isReplaced ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
-    beforeWriting: async (preset) => {
-      if (preset.isConversion) await assertNodesAreBound(site, terminal);
-      if (options.production) offer = await offerRevocation(site, preset, terminal);
-    },
-    now: terminal.now(),
-  });
+  const create = () =>
+    createSite({
+      directory,
+      host: options.host,
+      name: options.name,
+      force: options.force === true,
+      production: options.production === true,
+      publish: (options.publish ?? options.kubernetes ?? options.production) === true,
+      runtime,
+      isRootless: engine?.isRootless,
+      revocations: isReplaced ? siteRevocations(site, terminal, { assumeNotRevoked }) : undefined,
+      beforeWriting: async (preset) => {
+        if (preset.isConversion) await assertNodesAreBound(site, terminal);
+        if (options.production) offer = await offerRevocation(site, preset, terminal);
+      },
+      now: terminal.now(),
+    });
+  const created = await reportingGrants({ site: isReplaced ? site : undefined }, terminal, create);
   const tokenOutcome = offer === undefined ? '' : await settleOffer(site, offer, terminal.now());
   const network = siteNetwork(options.host);
   const context = runtime === 'kubernetes' ? contextOf(site) : operatorContext(site, network);
