@@ -452,6 +452,7 @@ export const deferrals = {
     remedy:
       "If this persists, look for facts_incomplete in the agent's log. Fix the cause, or set the fact in the node's facts_dir",
     deferredBy: 'NODE',
+    rollout: 'EXEMPT',
   },
   NODE_DEFERRED: {
     meaning: 'the node asked for a later attempt',

@@ -30,8 +30,7 @@ test('merges labels and facts_dir over the facts of this machine', { timeout: 30
   // On an overloaded machine the collector may time out, which is allowed but must be logged.
   if (warnings.length === 0) {
     expect(facts).toMatchObject({ kernel: { release: release() }, memory: { total_bytes: totalmem() } });
-    // The lookup of the fqdn has a timeout of its own.
-    expect([undefined, ['fqdn']]).toContainEqual(facts.missing_facts);
+    expect(facts).not.toHaveProperty('missing_facts');
   }
 });
 

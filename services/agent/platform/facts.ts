@@ -2,7 +2,11 @@
 
 import { spawn } from 'node:child_process';
 import { createInterface } from 'node:readline';
-import { missingFactsKey, uncollectedFacts } from '../../../shared/model/missing-facts.ts';
+import {
+  describeMissingFacts,
+  missingFactsKey,
+  uncollectedFacts,
+} from '../../../shared/model/missing-facts.ts';
 import { modulePath } from '../../../shared/process/module-path.ts';
 import { type FactMap, mergeFacts, parseFacts, readCustomFacts, stringifyFacts } from './custom-facts.ts';
 import { nodeLibraryPath } from './library-path.ts';
@@ -28,7 +32,10 @@ export async function readFactsJson(
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));
   const missing = uncollectedFacts(collected, JSON.parse(stringifyFacts(facts)));
-  if (missing.length > 0) facts.getOrInsert(missingFactsKey, missing);
+  if (missing.length > 0) {
+    warn(describeMissingFacts(missing));
+    facts.getOrInsert(missingFactsKey, missing);
+  }
   return stringifyFacts(facts);
 }
 

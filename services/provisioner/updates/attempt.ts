@@ -89,6 +89,8 @@ function finishOf(outcome: Outcome, kind: Update['kind'], awaitsCheckIn: boolean
     case 'REFUSED':
       return failed(outcome.reason, outcome.message);
     case 'DEFERRED':
+      // It keeps its own reason, because any other deferral counts against the content.
+      if (outcome.cause === 'FACTS_MISSING') return failed(outcome.cause, outcome.message);
       return failed(
         kind === 'update' && outcome.cause === 'PROFILE_DEFERRED' ? 'FROZEN' : 'DEFERRED',
         outcome.message,

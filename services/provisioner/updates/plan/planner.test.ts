@@ -238,3 +238,11 @@ test('answers before the deadline if the helper hangs, and gives each node a who
   expect(await page()).toMatchObject({ nodes: [{ result: 'DEFERRED' }], isLast: false });
   expect(await page({ after: 'a' })).toMatchObject({ nodes: [{ reason: 'PLAN_TIMEOUT' }], isLast: true });
 });
+
+test('defers a node whose match reads a missing fact, instead of moving it to the helper', async () => {
+  const { add, edit, page, siteHelper } = await setUp({ dryRun: true });
+  await add('n1', { profile: 'p' }, { missing_facts: ['disks'] });
+  await edit(`profiles: [{ name: p, match: { facts: { disks: "*" } }, ${oneFile} }]`);
+  expect((await page()).nodes).toMatchObject([{ result: 'DEFERRED', reason: 'FACTS_MISSING' }]);
+  expect(siteHelper.inputs).toEqual([]);
+});

@@ -18,6 +18,8 @@ import { hourMs, identities, minuteMs, SiteConfiguration } from './site-configur
 
 const [n1, n2, n3] = identities;
 const keyPath = 'etc/tls/key.pem';
+const contentKeys = ['configuration', 'files', 'server_claims', 'certificate', 'ssh_host_certificate'];
+const withoutContent = Object.fromEntries(contentKeys.map((key) => [key, undefined]));
 
 /** Opens a site of four nodes whose motd has been edited. */
 async function open({
@@ -222,13 +224,27 @@ describe('the plan', () => {
       await site.edit({});
       factsJson = '{"missing_facts":["dmi.vendor"]}';
       const message = expect.stringContaining('facts.dmi.vendor');
-      expect(await update(n1)).toMatchObject({ state: 'FAILED', reason: 'DEFERRED', message });
+      expect(await update(n1)).toMatchObject({ state: 'FAILED', reason: 'FACTS_MISSING', message });
       expect(updated()).toBe('----');
       factsJson = complete;
       await update(n1);
       expect(updated()).toBe('+---');
     },
   );
+
+  test('a missing fact holds up only the renewal of a node that it could get refused', async () => {
+    let factsJson = '{"dmi":{"vendor":"Dell"}}';
+    const { site, record, simulation } = await open({ factsJson: () => factsJson });
+    const facts = { 'dmi.vendor': 'Dell' };
+    site.overrides[n1] = { match: { identity: n1, facts } };
+    const refusing = { match: { identity: n2, facts }, refuse: 'sold' };
+    site.overrides[n2] = { ...refusing, ...withoutContent };
+    await site.edit({});
+    factsJson = '{"missing_facts":["dmi.vendor"]}';
+    const renewals = () => [n1, n2].map((identity) => record(identity)?.renewal);
+    await simulation.until(() => renewals().every((each) => each && !isOpen(each)), 3 * hourMs);
+    expect(renewals()).toMatchObject([{ state: 'CONFIRMED' }, { state: 'FAILED', reason: 'FACTS_MISSING' }]);
+  });
 
   test.each([
     ['fails', 'PLAN_CHANGED'],
