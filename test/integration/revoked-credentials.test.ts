@@ -83,7 +83,8 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     const operator = read('certs/operator.pem');
     expect(await run(['certs', 'renew', site], inYears(6))).toMatchObject({
       code: 0,
-      err: '',
+      // The site's own operator is revoked, so the command cannot report the viewer's renewal.
+      err: expect.stringMatching(/^warning: the audit trail lacks .* has been revoked.*\n$/),
       out: expect.stringMatching(/^renewed .*viewer.pem$/m),
     });
     expect([read('certs/operator.pem'), read('provisioning.jwt')]).toEqual([operator, token]);
