@@ -83,7 +83,7 @@ export function defineIdentity(identity: Command, terminal: Terminal): void {
   )
     .option('--for <DURATION>', 'length of the window, at most 30d; 0 closes it (default: 1h)', parseWindow)
     .action((names: string[], options) => allowRebind(names, options, terminal));
-  define('open', 'Let new nodes enrol, on a new production site or after a restore or a failover')
+  define('open', 'Let new nodes enrol, on a new site or after a restore or a failover')
     .option('-y, --yes', 'open a closed store without asking, even a lost or restored one')
     .option('--wait', 'wait up to two minutes for a provisioner that is still starting')
     .option('--keep-revision', 'the restored profiles are the latest, so do not advise "slipway apply"')
