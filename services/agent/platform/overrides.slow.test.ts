@@ -291,7 +291,10 @@ test.runIf(isRoot)(
 
 test.runIf(isRoot)('never returns a file to the user who planted it in a shared directory', async () => {
   const node = new Machine().own('tmp/', 0o1777).own('tmp/conf', 0o666, 1001, 1001);
-  await node.apply({ 'tmp/conf': { mode: 0o600, owner: '1002', group: '1002' } });
+  const profile = { 'tmp/conf': { mode: 0o600, owner: '1002', group: '1002' } };
+  expect(await node.apply(profile)).toContain('belongs to user 1001 in a shared directory');
+  expect(node.tree()['tmp/conf']).toBe('100666 1001:1001 original');
+  await node.apply(profile, { keepOriginals: undefined });
   await node.apply({ 'tmp/conf': {} });
   expect(node.tree()['tmp/conf']).toBe('100644 0:0 new');
 });
