@@ -51,11 +51,11 @@ The admin of a new site that publishes is named site-admin, and has the certific
 site, that file has the operator role and the name operator. A renewal keeps the name. "slipway operator add" and
 "revoke" also accept the name operator for site-admin.
 
---force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir
-and the kind of site. It renews the certificates, and the unlimited token and the starter helper if the site has them. It
-keeps the CAs, the signing key and the provisioning secret, so tokens that were issued earlier stay valid, and also
-profiles.yaml and the admin's role. Each edited file is first copied to DIR/replaced. With --publish, it switches
-an existing site to published profiles.
+--force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir,
+the paths of the token keys and the kind of site. It renews the certificates, and the unlimited token and the starter
+helper if the site has them. It keeps the CAs, the signing key and the provisioning secret, so tokens that were issued
+earlier stay valid, and also profiles.yaml and the admin's role. Each edited file is first copied to DIR/replaced. With
+--publish, it switches an existing site to published profiles.
 
 --force --production converts a site. If the site has run, its provisioner must be running, and every confirmed node must be
 bound to its node key. The command offers to revoke the unlimited token, and --yes accepts that.

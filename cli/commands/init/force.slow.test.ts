@@ -143,6 +143,14 @@ describe('slipway init --force', () => {
     expect(site.read()).toBe(before);
   });
 
+  test("keeps the operator's own token keys", async () => {
+    const site = await newSite();
+    site.edit(/jwt_verify_cert: .*/, 'jwt_verify_cert: choria.public');
+    site.edit(/jwt_signing_key: .*/, 'jwt_signing_key: choria.seed');
+    await site.force();
+    expect(site.read()).toMatch(/^jwt_verify_cert: choria.public$.*^jwt_signing_key: choria.seed$/ms);
+  });
+
   test('prints no secret among the old values', async () => {
     const site = await newSite();
     const secrets = ['hunter2', site.read('site.seed').trim(), site.read('provisioning.secret').trim()];

@@ -40,6 +40,9 @@ export interface BuiltSettings {
 /** `init` writes these only into a new file, because they select the store. */
 const storeSettings = ['site', 'data_dir'];
 
+/** The stored secrets and the issued tokens need the keys that the site has chosen. */
+const keySettings = ['digest_key_file', 'jwt_verify_cert', 'jwt_signing_key'];
+
 /** `init` does not write the key if the file has one of its settings, which the operator has chosen instead. */
 const alternatives: Readonly<Record<string, readonly string[]>> = {
   token_file: ['token'],
@@ -89,8 +92,7 @@ function isKept(setting: string, { values }: SettingsEditor, { hasToken }: Prese
   // Without the unlimited token, the operator supplies the local agent's token.
   if (setting === 'jwt_file' && !hasToken)
     return has(setting) && !String(values.jwt_file).endsWith(sitePaths.token);
-  // The stored secrets need the key in the file that the site has chosen.
-  return setting === 'digest_key_file' && has(setting);
+  return keySettings.includes(setting) && has(setting);
 }
 
 function removeObsolete(editor: SettingsEditor, { preset, runtime, secretsDir }: SettingsPlan): void {

@@ -22,6 +22,8 @@ export async function productionSite(url?: string) {
   const fixture = await siteToBackUp(url, ['--production', '--name', 'prod']);
   const { root, site, run, ok } = fixture;
   await ok('context', 'add', 'prod', '--force', '--provisioner', fixture.address, ...tlsFlags(site));
+  // Like the store of a site in containers, this one must be opened by a person.
+  writeFileSync(join(site, 'has-run.txt'), '');
   const keyFile = join(root, 'backup.key');
   const identity = await generateX25519Identity();
   writeFileSync(keyFile, identity);
