@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander';
 import { ProfileError, type ProfileInput, readJson } from '../../services/provisioner/offline/profiles.ts';
-import { isMap } from '../../shared/config/freeze.ts';
+import { isMap } from '../../shared/json.ts';
 import { type Identity, parseIdentity } from '../../shared/model/identity.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
 import { UsageError } from '../command-error.ts';

@@ -13,7 +13,7 @@ import {
   visit,
   YAMLMap,
 } from 'yaml';
-import { isMap as isPlainObject } from '../../shared/config/freeze.ts';
+import { isMap as isPlainObject } from '../../shared/json.ts';
 
 /** The unvalidated content of a settings file. */
 export type SettingValues = Readonly<Record<string, unknown>>;

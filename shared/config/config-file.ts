@@ -18,9 +18,9 @@ import { ConfigError, type Problem } from '../config-error.ts';
 import { errorCode, messageOf } from '../errors.ts';
 import { processUser } from '../files/process-user.ts';
 import { maxFileBytes, readTextFile, TextFileError } from '../files/text-file.ts';
+import { isMap } from '../json.ts';
 import { quotingHint, resolveAliases, type YamlFinding } from './aliases.ts';
 import { describeKind } from './describe.ts';
-import { isMap } from './freeze.ts';
 import { whitespaceWarnings } from './whitespace.ts';
 
 export interface ConfigFile {

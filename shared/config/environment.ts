@@ -2,7 +2,7 @@
 // path in upper case, with `_` as the separator.
 
 import * as z from 'zod';
-import { isMap } from './freeze.ts';
+import { isMap } from '../json.ts';
 import { nearest } from './nearest.ts';
 import { coreOf, type Setting } from './schema.ts';
 

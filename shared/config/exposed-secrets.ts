@@ -2,8 +2,8 @@
 
 import { statSync } from 'node:fs';
 import * as z from 'zod';
+import { isMap } from '../json.ts';
 import type { ConfigFile } from './config-file.ts';
-import { isMap } from './freeze.ts';
 import { coreOf } from './schema.ts';
 
 /** @param ignoredKeys settings that the schema lacks and that are accepted all the same */

@@ -1,5 +1,7 @@
 // Makes a loaded configuration immutable, both in its type and at run time.
 
+import { isMap } from '../json.ts';
+
 import type { Secret } from '../trust/secret.ts';
 
 // biome-ignore lint/complexity/noBannedTypes: every function type must pass through unchanged
@@ -15,11 +17,4 @@ export function deepFreeze<T>(value: T): DeepReadonly<T> {
     for (const inner of Object.values(value)) deepFreeze(inner);
   }
   return value as DeepReadonly<T>;
-}
-
-/** Returns whether a value is a plain object, such as a parsed YAML map. */
-export function isMap(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null) return false;
-  const prototype = Object.getPrototypeOf(value);
-  return prototype === Object.prototype || prototype === null;
 }

@@ -5,7 +5,7 @@ import { existsSync } from 'node:fs';
 import { isAbsolute, resolve } from 'node:path';
 import * as z from 'zod';
 import { expandHome } from '../files/home.ts';
-import { isMap } from './freeze.ts';
+import { isMap } from '../json.ts';
 import { coreOf, fieldOf } from './schema.ts';
 
 /** A field's function for making its value absolute. Called by {@link resolvePaths}. */

@@ -2,9 +2,9 @@
 // quote a value, which may be a secret, unless it is a duration or a path.
 
 import * as z from 'zod';
+import { isMap } from '../json.ts';
 import { monthWarning } from './durations.ts';
 import { variableOf } from './environment.ts';
-import { isMap } from './freeze.ts';
 import { coreOf, type Setting } from './schema.ts';
 
 /** @param settings before their paths are resolved */

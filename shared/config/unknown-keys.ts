@@ -2,7 +2,7 @@
 
 import * as z from 'zod';
 import type { Problem } from '../config-error.ts';
-import { isMap } from './freeze.ts';
+import { isMap } from '../json.ts';
 import { nearest } from './nearest.ts';
 import { coreOf, fieldOf } from './schema.ts';
 

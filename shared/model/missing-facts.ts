@@ -5,8 +5,7 @@
 // collector always yields one fact, so the absence of that fact shows that the step did not finish. For example, facts with
 // `labels` and without `disks` are partial, because a machine without disks has an empty list.
 
-import { isMap } from '../config/freeze.ts';
-import { tryParseJson } from '../json.ts';
+import { isMap, tryParseJson } from '../json.ts';
 
 export const missingFactsKey = 'missing_facts';
 

@@ -63,7 +63,7 @@ test('a site whose provisioner has answered from elsewhere is not taken for one 
 
 test('a store that is closed as a new one is no evidence, whether or not its provisioner runs', async () => {
   const { site, run, ok, use, addEve, address } = await adminSite();
-  appendFileSync(join(site, 'provisioner.yaml'), 'empty_store: closed\n');
+  writeFileSync(join(site, 'has-run.txt'), '');
   await use();
   expect(await run(...addEve)).toMatchObject(refused);
   const stop = await start(site);
@@ -88,11 +88,8 @@ test('a restored store is no evidence until it is opened, whether or not its pro
 });
 
 test('a copy of data_dir that is put back is no evidence, before or after its provisioner notices', async () => {
-  const { root, site, run, ok, addEve, address } = await adminSite();
-  appendFileSync(join(site, 'provisioner.yaml'), 'empty_store: closed\n');
-  const stop = await start(site);
-  await ok('identity', 'open', '--yes', '--provisioner', address);
-  await stop();
+  const { root, site, run, addEve } = await adminSite();
+  await (await start(site))();
   cpSync(join(site, 'data'), join(root, 'copy'), { recursive: true });
   rmSync(join(site, 'data'), { recursive: true });
   renameSync(join(root, 'copy'), join(site, 'data'));

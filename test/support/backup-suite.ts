@@ -7,6 +7,7 @@ import { expect, onTestFinished, test } from 'vitest';
 import { siteFile } from '../../cli/site/layout.ts';
 import { loadProvisionerConfig } from '../../services/provisioner/config.ts';
 import { allPartitions } from '../../services/provisioner/model/partition.ts';
+import { markAsRun } from '../../services/provisioner/offline/run-marker.ts';
 import { openStores, type Stores } from '../../services/provisioner/startup/open-stores.ts';
 import { RevisionStore } from '../../services/provisioner/updates/revisions/revision-store.ts';
 import { systemClock } from '../../shared/async/clock.ts';
@@ -37,7 +38,7 @@ export async function siteToBackUp(url?: string, initFlags: readonly string[] = 
   return { root, site, file, target, run, ok, address: `127.0.0.1:${port}` };
 }
 
-/** Opens a site's stores as its provisioner does. */
+/** Opens a site's stores as its provisioner does, and opens enrolment the first time. */
 export async function storesOf(site: string, dataDir = join(site, 'data')): Promise<Stores> {
   mkdirSync(dataDir, { recursive: true });
   const { config } = loadProvisionerConfig({
@@ -45,6 +46,9 @@ export async function storesOf(site: string, dataDir = join(site, 'data')): Prom
     env: { SLIPWAY_DATA_DIR: dataDir },
   });
   const stores = await openStores(config, { clock: systemClock, log: silentLogger(), instance: 'instance' });
+  const isFirstRun = config.siteDirectory !== undefined && (await markAsRun(config.siteDirectory));
+  if (isFirstRun)
+    await stores.keyed.put('site', 'enrolment', { logId: stores.events.status.logId }, { ifVersion: null });
   let closing: Promise<void> | undefined;
   const close = () => (closing ??= stores.close());
   onTestFinished(close);

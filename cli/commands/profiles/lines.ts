@@ -2,7 +2,7 @@
 
 import { isUtf8 } from 'node:buffer';
 import type { Evaluation } from '../../../services/provisioner/offline/profiles.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 import { shortRevision } from '../../../shared/model/profiles-revision.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import { count } from '../../../shared/text.ts';

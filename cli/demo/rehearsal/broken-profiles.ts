@@ -3,9 +3,9 @@
 
 import { type ProfileSet, readBounded } from '../../../services/provisioner/offline/profiles.ts';
 import { parseConfig } from '../../../shared/config/config-file.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
 import { ConfigError } from '../../../shared/config-error.ts';
 import { decodeText, maxFileBytes } from '../../../shared/files/text-file.ts';
+import { isMap } from '../../../shared/json.ts';
 import { UsageError } from '../../command-error.ts';
 import { profilesFileAt, readCheckout } from '../../site/checkout.ts';
 import { type Fleet, nodesOf } from './inputs.ts';

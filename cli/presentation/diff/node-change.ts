@@ -13,7 +13,7 @@ import {
   type ProfileSet,
   RenderError,
 } from '../../../services/provisioner/offline/profiles.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 import type { NodeDirectory } from '../../../shared/model/node-files.ts';
 import { count } from '../../../shared/text.ts';
 

@@ -2,7 +2,7 @@
 // key order, to expose code that re-encodes them.
 
 import type { Facts } from '../../../shared/agent/core/inventory.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 import type { Identity } from '../../../shared/model/identity.ts';
 import { agentFactsOf, type Machine } from './agent-facts.ts';
 

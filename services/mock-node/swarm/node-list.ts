@@ -3,9 +3,9 @@
 import * as z from 'zod';
 import { identityField, labelsField } from '../../../shared/agent/fields.ts';
 import { architectures } from '../../../shared/agent/state/managed-settings.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
 import { messageOf } from '../../../shared/errors.ts';
 import { readTextFile } from '../../../shared/files/text-file.ts';
+import { isMap } from '../../../shared/json.ts';
 import { printable } from '../../../shared/telemetry/printable.ts';
 import type { Machine } from '../platform/agent-facts.ts';
 

@@ -3,13 +3,13 @@
 import { setImmediate } from 'node:timers/promises';
 import * as z from 'zod';
 import type { Clock } from '../../../shared/async/clock.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
 import {
   type ListProfileInputsRequest,
   type ListProfileInputsResponse,
   NodeProfileInput,
 } from '../../../shared/gen/slipway/provisioner/v1/inspection.ts';
 import { encodePageToken } from '../../../shared/grpc/pages.ts';
+import { isMap } from '../../../shared/json.ts';
 import { readJson } from '../content/profiles/profile-set.ts';
 import { readBinding } from '../identity/bindings/bindings.ts';
 import type { Deliveries } from '../model/delivery.ts';

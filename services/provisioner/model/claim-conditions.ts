@@ -1,6 +1,6 @@
 // Reads the conditions on a JWT's claims, which join rules and profiles write in the same form.
 
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 
 /** Nested like the claims. Each list holds the alternatives for one claim. */
 export interface ClaimConditions {

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { expectedButGot } from '../../../shared/config/describe.ts';
 import { listOf, oneOrList, path, text } from '../../../shared/config/fields.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 import { namePatternProblem } from '../../../shared/model/name-pattern.ts';
 import { proxyVariableFor } from '../../../shared/net/proxy-variables.ts';
 import { joinRuleNamePattern, joinRuleNameRule } from '../../../shared/trust/join.ts';

@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import { describeKind, expectedButGot } from '../../../shared/config/describe.ts';
 import { secret, secretPath } from '../../../shared/config/fields.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
+import { isMap } from '../../../shared/json.ts';
 import type { HeaderSource } from '../model/webhook.ts';
 import { headerValueProblem } from '../monitoring/webhooks/headers.ts';
 

@@ -16,8 +16,8 @@ import { LinuxPlatform } from '../../../services/agent/platform/linux-platform.t
 import { usage } from '../../../services/mock-node/flags.ts';
 import { MockPlatform } from '../../../services/mock-node/platform/mock-platform.ts';
 import { managedSettingsSchema } from '../../../shared/agent/state/managed-settings.ts';
-import { isMap } from '../../../shared/config/freeze.ts';
 import { ConfigureRequest, IdentifyResponse } from '../../../shared/gen/slipway/node/v1/node.ts';
+import { isMap } from '../../../shared/json.ts';
 import { Site, timeoutMs } from '../agent/site.ts';
 import { type AgentUnderTest, mockAgent, realAgent } from './agents.ts';
 import * as differences from './differences.ts';

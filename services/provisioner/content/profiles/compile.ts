@@ -3,7 +3,7 @@
 import { isUtf8 } from 'node:buffer';
 import { hash } from 'node:crypto';
 import { findSettingProblem } from '../../../../shared/agent/core/arguments.ts';
-import { isMap } from '../../../../shared/config/freeze.ts';
+import { isMap } from '../../../../shared/json.ts';
 import { maxFilesBytes } from '../../../../shared/model/node-files.ts';
 import { ProfileError } from '../../model/profile.ts';
 import { normalizeCell } from './column-types.ts';

@@ -2,8 +2,8 @@
 
 import type { Clock } from '../../../../shared/async/clock.ts';
 import { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
-import { isMap } from '../../../../shared/config/freeze.ts';
 import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
+import { isMap } from '../../../../shared/json.ts';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
 import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.ts';
 import { ProfileError } from '../../model/profile.ts';

@@ -3,7 +3,7 @@
 // A fact that the agent failed to collect never decides anything: the node is deferred if a template reads it, or if a `match`
 // depends on it. For example, if `disks` is missing, `{labels: {role: db}, facts: {disks: ...}}` defers only the nodes with that label.
 
-import { isMap } from '../../../../shared/config/freeze.ts';
+import { isMap } from '../../../../shared/json.ts';
 import {
   allFacts,
   defineFact,

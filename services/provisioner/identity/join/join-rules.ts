@@ -1,9 +1,9 @@
 // Holds the site's join rules, and checks a machine's JWT against those that cover its name.
 
 import type { Clock } from '../../../../shared/async/clock.ts';
-import { isMap } from '../../../../shared/config/freeze.ts';
 import { ConfigError, type Problem } from '../../../../shared/config-error.ts';
 import { ignoreErrors, messageOf } from '../../../../shared/errors.ts';
+import { isMap } from '../../../../shared/json.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
 import { compactJwtPattern, joinAudience, maxJoinJwtBytes } from '../../../../shared/trust/join.ts';
 import { Secret } from '../../../../shared/trust/secret.ts';

@@ -14,8 +14,8 @@ import {
   UnlessTag,
   Value,
 } from 'liquidjs';
-import { isMap } from '../../../../../shared/config/freeze.ts';
 import { ignoreErrors } from '../../../../../shared/errors.ts';
+import { isMap } from '../../../../../shared/json.ts';
 import { childrenOf, liquid } from './engine.ts';
 import type { Finding } from './errors.ts';
 import { arithmeticFilters } from './filters.ts';

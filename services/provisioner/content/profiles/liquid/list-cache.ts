@@ -1,7 +1,7 @@
 // Size-bounded cache of filter results and indexes, for lists that never change.
 
 import { toValue } from 'liquidjs';
-import { isMap } from '../../../../../shared/config/freeze.ts';
+import { isMap } from '../../../../../shared/json.ts';
 import type { Equality } from './filter-call.ts';
 
 type List = readonly unknown[];

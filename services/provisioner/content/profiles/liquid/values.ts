@@ -1,7 +1,7 @@
 // Defines the rules for inserted text, and the values that carry more than their text through a template.
 
 import { Drop, toValue } from 'liquidjs';
-import { isMap } from '../../../../../shared/config/freeze.ts';
+import { isMap } from '../../../../../shared/json.ts';
 
 /** A failure whose message contains neither a value nor the template's text. */
 export class TemplateError extends Error {
