@@ -5,6 +5,7 @@ import { ProfileError, type ProfileInput, readJson } from '../../services/provis
 import { isMap } from '../../shared/json.ts';
 import { type Identity, parseIdentity } from '../../shared/model/identity.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
+import { missingFactsKey } from '../../shared/model/missing-facts.ts';
 import { UsageError } from '../command-error.ts';
 import { readText } from '../files/read.ts';
 import type { Terminal } from '../terminal.ts';
@@ -71,7 +72,8 @@ export async function readNodeValues(
   const claims = await readObject(options.claims, 'the claims', terminal);
   return {
     join: options.join === undefined ? undefined : { rule: options.join, claimsJson: JSON.stringify(claims) },
-    inventory: { factsJson: JSON.stringify(facts) },
+    // No agent has collected these facts, so none of them has timed out.
+    inventory: { factsJson: JSON.stringify('labels' in facts ? { [missingFactsKey]: [], ...facts } : facts) },
     claimsJson: JSON.stringify({ extensions }),
     tpm:
       options.tpm === undefined ? null : { ekSha256: options.tpm, certified: options.tpmCertified === true },

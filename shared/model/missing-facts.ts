@@ -1,4 +1,4 @@
-// Tells the facts that an agent failed to collect from those that its machine does not have.
+// Distinguishes the facts that an agent failed to collect from those that its machine does not have.
 //
 // The agent lists them in the fact `missing_facts`, so the list is stored and replayed with the facts. Facts without that
 // list can also be partial, because 0.7.0 sent and stored none. Slipway's agent always adds `labels`, and each step of its

@@ -159,7 +159,7 @@ async function revokeKeys(
 
 /** Says which certificates and tokens the command cannot have found. */
 function coverageLines({ selection, listing }: Outcome, site: OperatorSite | undefined): string[] {
-  const tokens = 'Tokens that were signed while the site was stopped have no recorded owner.';
+  const tokens = 'Tokens that no command has reported to the site have no recorded owner.';
   if (!selection.isByName) return [tokens];
   if (site === undefined)
     return [

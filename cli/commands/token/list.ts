@@ -40,10 +40,12 @@ export function addListCommand(token: Command, terminal: Terminal): void {
         const type = 'slipway.provisioner.v1.ListTokensResponse';
         await printJson(type, ListTokensResponse, { tokens, nextPageToken: '' }, terminal);
       } else if (tokens.length === 0) {
-        terminal.err('no tokens to list; those signed while the site was stopped appear only once revoked\n');
+        terminal.err(
+          'no tokens to list; those that no command has reported to the site appear only once revoked\n',
+        );
       } else {
         terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
-        terminal.err('Tokens signed while the site was stopped appear only once they are revoked.\n');
+        terminal.err('Tokens that no command has reported to the site appear only once they are revoked.\n');
       }
     },
   );

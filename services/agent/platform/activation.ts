@@ -22,7 +22,7 @@ import {
   rollbackIncompletePrefix,
 } from '../../../shared/model/activation-failure.ts';
 import { clip, keepEnds } from '../../../shared/text.ts';
-import { withInstalled } from './delivered-credentials.ts';
+import { privatePaths, withInstalled } from './delivered-credentials.ts';
 import { type Failure, failureOf, maxSummaryBytes } from './failure-text.ts';
 import {
   backupDirectory,
@@ -150,6 +150,8 @@ export class Activation {
       reconnect_timeout_ms: update?.reconnectTimeoutMs,
       secret_paths: this.#secretPaths(this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
+      private_paths:
+        kind === 'renewal' ? this.#journal.private_paths : privatePaths(this.#journal, configuration),
       new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
     };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';

@@ -3,6 +3,7 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
+import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.ts';
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import { maxFileBytes } from '../../../shared/files/text-file.ts';
 import type { Journal } from './journal.ts';
@@ -16,7 +17,8 @@ const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
 /**
  * Removes the server token and seed, each file with a private key or a secret, and each file that Slipway created and
  * that is a certificate or is not world-readable. Other files that Slipway only replaced stay, because the machine may
- * need them. A file with a secret is replaced by the machine's original, if one was kept.
+ * need them. A file with a secret is replaced by the machine's original, if one was kept. Without one, a helper's private
+ * file stays if it has replaced another, because it can be a file such as /etc/sudoers.
  * Paths that the agent may not write stay too: after a copy to other directories, they are the original's.
  *
  * @returns the removed or restored paths, and those that were already missing: a crash may have interrupted an earlier call
@@ -28,14 +30,18 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     join(canonicalPath(directories.config_dir), name),
   );
   const created = new Set(journal.created);
+  const originals = restorableOriginals(journal, directories.state_dir, new Targets(policy, journal, []));
+  const mayBeNeeded = (path: string) =>
+    journal.private_paths?.includes(path) &&
+    !created.has(path) &&
+    !originals.some((each) => each.path === path);
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||
-    journal.secret_paths?.includes(path) ||
+    (journal.secret_paths?.includes(path) && !mayBeNeeded(path)) ||
     withRegularFile(pinned, (descriptor, { mode, size }) => {
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
     });
-  const originals = restorableOriginals(journal, directories.state_dir, new Targets(policy, journal, []));
   const present = standard.filter((path) => lstatIfExists(path) !== undefined);
   return [...new Set([...created, ...(journal.replaced ?? []), ...present])].filter((path) => {
     if (!policy.allows(path)) return false;
@@ -50,6 +56,16 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     if (isRemoved) syncDirectory(dirname(path));
     return isRemoved;
   });
+}
+
+/** Returns the journal's `private_paths` after a configuration. Only a helper's leaves out `resetAttributes`. */
+export function privatePaths(
+  { private_paths: earlier = [] }: Journal,
+  { secretPaths = [], resetAttributes }: Pick<CommittedConfiguration, 'secretPaths' | 'resetAttributes'>,
+): string[] | undefined {
+  const others = earlier.filter((path) => !secretPaths.includes(path));
+  const paths = resetAttributes ? others : [...others, ...secretPaths];
+  return paths.length > 0 ? paths : undefined;
 }
 
 /** Adds installed files to the journal's list. A stored journal without `replaced` lists only the created files. */

@@ -9,6 +9,7 @@ import { agentConfiguration } from '../../../test/support/agent-configurations.t
 import { boundCall } from '../../../test/support/agent-updates.ts';
 import { snapshot } from '../../../test/support/directory-snapshot.ts';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { removeDeliveredCredentials } from './delivered-credentials.ts';
 import { readJournal, writeJournal } from './journal.ts';
 
 /** Entries by their path below the allowed directory. A path that ends with a slash is a directory, and `key.pem` is a TLS key. */
@@ -318,3 +319,16 @@ test.runIf(spawnSync('setfacl', ['--version']).status === 0)(
     expect(node.mode('conf')).toBe(0o600);
   },
 );
+
+test.each([
+  ["a helper's file stays without an original", { ...fromHelper, keepOriginals: undefined }, /new$/],
+  ["a helper's file gets its original back", fromHelper, /original$/],
+  ["a profile's secret is deleted without an original", { keepOriginals: undefined }, /^deleted$/],
+])('when a disk is reused, %s', async (_, changes, expected) => {
+  const node = new Machine().own('sudoers', 0o440);
+  const secrets = { paths: [join(node.allowed, 'sudoers')], standardFiles: false, salt: Buffer.alloc(32) };
+  await node.apply({ sudoers: { mode: 0o440 } }, { ...changes, secrets });
+  const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
+  removeDeliveredCredentials(readJournal(node.stateDir), directories);
+  expect(node.tree().sudoers ?? 'deleted').toMatch(expected);
+});

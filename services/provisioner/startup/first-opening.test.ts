@@ -2,7 +2,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { machine, openNodeKeys } from '../../../test/support/harnesses/node-keys-harness.ts';
-import { nodeRecord } from '../../../test/support/node-records.ts';
+import { checkedInRecord, nodeRecord } from '../../../test/support/node-records.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import type { NodeRecord, RecordedRun } from '../model/node-record.ts';
 import type { MemberConfig } from '../settings/cluster.ts';
@@ -58,6 +58,7 @@ test.each<[string, Start, boolean]>([
     { record: configured, binding: { nodeKey: undefined, retired } },
     true,
   ],
+  ['lost the binding of an enrolled node', { record: checkedInRecord('n1', 1, configured) }, false],
   ['only deferred machines', { record: after('DEFERRED') }, false],
   ['only the report of a configured node', { record: { state: 'CONFIRMED', expectConfigured: true } }, false],
   ['configured an approved node', { record: configured, binding: { approvedBy: 'operator' } }, false],

@@ -23,15 +23,20 @@ export async function openUnlessLost(
   if (!(await enrolment.isUnopened()) || (await hasNodeKeyBinding(keyed))) return;
   // A member's directory says nothing about the cluster's database.
   const isNewSite = isFirstRun && member === undefined;
-  if (isNewSite || (await hasConfiguredNode(records))) await enrolment.open();
+  if (isNewSite || (await hasOnlyKeylessNodes(records))) await enrolment.open();
 }
 
-/** A record's state is no evidence, because a node's own report can make it CONFIRMED. */
-async function hasConfiguredNode(records: Stores['records']): Promise<boolean> {
+/**
+ * A record's state is no evidence, because a node's own report can make it CONFIRMED. Only an enrolled node checks in, so a
+ * check-in shows that the store has lost its bindings.
+ */
+async function hasOnlyKeylessNodes(records: Stores['records']): Promise<boolean> {
+  let hasConfigured = false;
   let page = await records.list({}, '', pageSize);
   while (page.length > 0) {
-    if (page.some(({ run }) => run?.outcome === 'PROVISIONED' && run.configurationDigest)) return true;
+    if (page.some(({ checkIn }) => checkIn !== undefined)) return false;
+    hasConfigured ||= page.some(({ run }) => run?.outcome === 'PROVISIONED' && run.configurationDigest);
     page = await records.list({}, page.at(-1)?.identity ?? '', pageSize);
   }
-  return false;
+  return hasConfigured;
 }
