@@ -120,6 +120,8 @@ test('no secret is leaked during successful or failed provisioning', {
       ...debug,
       ...issuer.paths,
       token_file: undefined,
+      // The fake nodes have no node key.
+      node_keys: 'optional',
       interval: '10m',
       helper_timeout: '10s',
       webhooks: webhooks.settings,
@@ -160,7 +162,15 @@ test('no secret is leaked during successful or failed provisioning', {
         name,
         nodes: 1,
         ...(name in ports && { port: ports[name as keyof typeof ports] }),
-        flags: ['--jwt-file', path, '--loglevel', 'debug', '--ca', tlsPathsIn(certificates, 'viewer').ca],
+        flags: [
+          '--jwt-file',
+          path,
+          '--loglevel',
+          'debug',
+          ...(name === 'stranger' ? ['--no-node-key'] : []),
+          '--ca',
+          tlsPathsIn(certificates, 'viewer').ca,
+        ],
       }),
     ),
   );
