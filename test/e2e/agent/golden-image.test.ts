@@ -84,7 +84,8 @@ test("neither a forgotten disk nor a renamed clone keeps the original's credenti
       filesBelow([etc])
         .map((path) => relative(etc, path))
         .sort(),
-    ).toEqual(['created.conf', 'replaced.conf', 'tls/ca.pem']);
+    ).toEqual(['created.conf', 'replaced.conf', 'replaced.key', 'tls/ca.pem']);
+    expect(read(join(etc, 'replaced.key'))).toBe('old');
   };
   const image = temporaryDirectory();
   for (const [index, path] of disk.entries())

@@ -80,6 +80,17 @@ function signChallenge(identity: string, runId: string, nonce: Buffer, key: KeyO
   return sign(null, Buffer.from(lines.join('\n')), key);
 }
 
+const digestedFields = [
+  'configuration_json',
+  'key_pem',
+  'certificate_pem',
+  'ca_pem',
+  'ssl_dir',
+  'node_ecdh_public',
+  'provisioner_ecdh_public',
+  'server_jwt',
+];
+
 /** Computes the configuration digest independently of shared/trust/digest.ts. */
 function digestOf(request: Message): Buffer {
   const hash = createHash('sha256');
@@ -93,13 +104,14 @@ function digestOf(request: Message): Buffer {
     count(bytes.length);
     hash.update(bytes);
   };
-  const { action_policies, opa_policies, ...fields } = request;
-  for (const field of Object.values(fields)) add(field);
+  const { action_policies, opa_policies, secrets } = request;
+  for (const field of digestedFields) add(request[field]);
   for (const map of [action_policies, opa_policies]) {
     const pairs = Object.entries(map as Message).sort();
     count(pairs.length);
     for (const part of pairs.flat()) add(part);
   }
+  if (secrets) add((secrets as Message).salt);
   return hash.digest();
 }
 
