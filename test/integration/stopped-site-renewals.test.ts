@@ -55,7 +55,7 @@ test.each<[string, (site: string) => void]>([
 
 test('a site whose provisioner has answered from elsewhere is not taken for one that has never run', async () => {
   const { site, run, addEve } = await adminSite();
-  const stop = await start(site, { SLIPWAY_DATA_DIR: temporaryDirectory() });
+  const stop = await start(site, { SLIPWAY_DATA_DIR: temporaryDirectory(), SLIPWAY_EMPTY_STORE: 'open' });
   expect(await run(...addEve)).toMatchObject(keptAdmin);
   await stop();
   expect(await run(...addEve)).toMatchObject(refused);
