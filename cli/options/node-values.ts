@@ -73,7 +73,9 @@ export async function readNodeValues(
   return {
     join: options.join === undefined ? undefined : { rule: options.join, claimsJson: JSON.stringify(claims) },
     // No agent has collected these facts, so none of them has timed out.
-    inventory: { factsJson: JSON.stringify('labels' in facts ? { [missingFactsKey]: [], ...facts } : facts) },
+    inventory: {
+      factsJson: JSON.stringify(isMap(facts) && facts.labels ? { [missingFactsKey]: [], ...facts } : facts),
+    },
     claimsJson: JSON.stringify({ extensions }),
     tpm:
       options.tpm === undefined ? null : { ekSha256: options.tpm, certified: options.tpmCertified === true },

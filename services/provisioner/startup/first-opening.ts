@@ -17,13 +17,15 @@ const pageSize = 1_000;
 export async function openUnlessLost(
   { siteDirectory, member }: Pick<ProvisionerConfig, 'siteDirectory' | 'member'>,
   { keyed, records }: Pick<Stores, 'keyed' | 'records'>,
-  enrolment: Pick<EnrolmentSwitch, 'isUnopened' | 'open'>,
+  enrolment: Pick<EnrolmentSwitch, 'openIfSafe'>,
 ): Promise<void> {
   const isFirstRun = siteDirectory !== undefined && (await markAsRun(siteDirectory));
-  if (!(await enrolment.isUnopened()) || (await hasNodeKeyBinding(keyed))) return;
   // A member's directory says nothing about the cluster's database.
   const isNewSite = isFirstRun && member === undefined;
-  if (isNewSite || (await hasOnlyKeylessNodes(records))) await enrolment.open();
+  await enrolment.openIfSafe(async () => {
+    if (await hasNodeKeyBinding(keyed)) return false;
+    return isNewSite || (await hasOnlyKeylessNodes(records));
+  });
 }
 
 /**

@@ -92,7 +92,7 @@ test('an admin with only an access file removes a colleague and a node, and foll
   expect(await stayer('identity', 'retire', nodeName)).toEqual(retired);
 
   // On a busy machine, discovery may confirm too late for the first attempt.
-  const revoke = () => stayer('operator', 'revoke', 'leaver');
+  const revoke = () => stayer('operator', 'revoke', 'leaver', '--yes');
   await expect.poll(async () => (await revoke()).code, { timeout: 30_000 }).toBe(0);
   expect([(await leaver('status')).code, (await unusedRenewal('status')).code]).toEqual([5, 5]);
   const step = /slipway (token revoke .*)/.exec((await revoke()).out)?.[1]?.split(' ') ?? [];

@@ -104,6 +104,12 @@ export class EnrolmentSwitch {
     return this.closure === 'RESTORED';
   }
 
+  /** Opens a store that has never been opened if `isSafe` agrees, without first logging that it is closed. @throws the store's error */
+  async openIfSafe(isSafe: () => Promise<boolean>): Promise<void> {
+    if (!this.#options.closesEmptyStore || (await this.#entry.get()) !== undefined) return;
+    if (await isSafe()) await this.#entry.create({ logId: this.#options.logId() });
+  }
+
   /** Returns false if enrolment was already open. @throws the store's error */
   async open(): Promise<boolean> {
     await this.#read();
