@@ -18,6 +18,7 @@ test("a name covers another member's caller, also while the database is down", a
   const early = await add('early');
   const late = await add('late');
   await start({ SLIPWAY_CLUSTER_NAME: 'a' });
+  await stayer.run('identity', 'open', '--yes');
   const b = await start({
     SLIPWAY_CLUSTER_NAME: 'b',
     SLIPWAY_LISTEN: '127.0.0.1:0',
