@@ -52,7 +52,7 @@ site, that file has the operator role and the name operator. A renewal keeps the
 "revoke" also accept the name operator for site-admin.
 
 --force resets the settings that init writes, lists each change, and keeps all other settings. It also keeps site, data_dir,
-the paths of the token keys and the kind of site. It renews the certificates, and the unlimited token and the starter
+the kind of site and your own token keys. It renews the certificates, and the unlimited token and the starter
 helper if the site has them. It keeps the CAs, the signing key and the provisioning secret, so tokens that were issued
 earlier stay valid, and also profiles.yaml and the admin's role. Each edited file is first copied to DIR/replaced. With
 --publish, it switches an existing site to published profiles.

@@ -144,11 +144,13 @@ describe('slipway init --force', () => {
   });
 
   test("keeps the operator's own token keys", async () => {
-    const site = await newSite();
+    const site = await newSite('--production');
+    site.edit(/token_file: .*/, '');
     site.edit(/jwt_verify_cert: .*/, 'jwt_verify_cert: choria.public');
     site.edit(/jwt_signing_key: .*/, 'jwt_signing_key: choria.seed');
     await site.force();
     expect(site.read()).toMatch(/^jwt_verify_cert: choria.public$.*^jwt_signing_key: choria.seed$/ms);
+    expect(site.read()).not.toContain('token_file');
   });
 
   test('prints no secret among the old values', async () => {

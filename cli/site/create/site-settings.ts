@@ -1,6 +1,6 @@
 // Builds a site's settings files. An existing file is edited, so it keeps every setting that `init` does not write.
 
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { ignoredChoriaKeys } from '../../../services/provisioner/config.ts';
 import { parseConfig } from '../../../shared/config/config-file.ts';
 import { loadConfig } from '../../../shared/config/load.ts';
@@ -40,8 +40,8 @@ export interface BuiltSettings {
 /** `init` writes these only into a new file, because they select the store. */
 const storeSettings = ['site', 'data_dir'];
 
-/** The stored secrets and the issued tokens need the keys that the site has chosen. */
-const keySettings = ['digest_key_file', 'jwt_verify_cert', 'jwt_signing_key'];
+/** A site can have tokens from another key, as after a migration from Choria. */
+const tokenSettings = ['jwt_verify_cert', 'jwt_signing_key', 'token_file'];
 
 /** `init` does not write the key if the file has one of its settings, which the operator has chosen instead. */
 const alternatives: Readonly<Record<string, readonly string[]>> = {
@@ -92,7 +92,13 @@ function isKept(setting: string, { values }: SettingsEditor, { hasToken }: Prese
   // Without the unlimited token, the operator supplies the local agent's token.
   if (setting === 'jwt_file' && !hasToken)
     return has(setting) && !String(values.jwt_file).endsWith(sitePaths.token);
-  return keySettings.includes(setting) && has(setting);
+  // A trial's token is renewed with the site's own key.
+  if (tokenSettings.includes(setting))
+    return (
+      !hasToken && has('jwt_verify_cert') && basename(String(values.jwt_verify_cert)) !== sitePaths.publicKey
+    );
+  // The stored secrets need the key in the file that the site has chosen.
+  return setting === 'digest_key_file' && has(setting);
 }
 
 function removeObsolete(editor: SettingsEditor, { preset, runtime, secretsDir }: SettingsPlan): void {

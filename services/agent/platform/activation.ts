@@ -150,7 +150,7 @@ export class Activation {
       reconnect_timeout_ms: update?.reconnectTimeoutMs,
       secret_paths: this.#secretPaths(this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
-      private_paths:
+      new_private_paths:
         kind === 'renewal' ? this.#journal.private_paths : privatePaths(this.#journal, configuration),
       new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
     };
@@ -272,6 +272,7 @@ export class Activation {
       managed: this.#journal.new_managed,
       hook_run: undefined,
       secret_paths: this.#secretPaths(untouched),
+      private_paths: this.#journal.new_private_paths,
       originals,
       overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),

@@ -147,6 +147,8 @@ const journalSchema = z.object({
   new_secret_paths: z.array(z.string()).optional(),
   /** The files that count as secret only because a helper has delivered them with a private mode. */
   private_paths: z.array(z.string()).optional(),
+  /** Becomes `private_paths` if the latest activation succeeds. */
+  new_private_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
   /** The host names that activations have given the machine. They do not change the node's name. */

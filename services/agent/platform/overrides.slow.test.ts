@@ -327,6 +327,9 @@ test.each([
 ])('when a disk is reused, %s', async (_, changes, expected) => {
   const node = new Machine().own('sudoers', 0o440);
   const secrets = { paths: [join(node.allowed, 'sudoers')], standardFiles: false, salt: Buffer.alloc(32) };
+  // The update has to reverse the kind of the first configuration.
+  const first = { resetAttributes: 'resetAttributes' in changes || undefined, secrets };
+  await node.apply({ sudoers: { mode: 0o440, content: 'first' } }, { ...changes, ...first });
   await node.apply({ sudoers: { mode: 0o440 } }, { ...changes, secrets });
   const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
   removeDeliveredCredentials(readJournal(node.stateDir), directories);

@@ -47,8 +47,8 @@ test("a cluster's empty store stays closed, and its directory counts as having r
   expect(existsSync(join(siteDirectory, runMarkerFile))).toBe(true);
 });
 
-const after = (outcome: string) => ({ run: { outcome, configurationDigest: 'ab' } as RecordedRun });
-const configured = after('PROVISIONED');
+const after = (outcome: string, confirmation?: string) => ({ run: { outcome, confirmation } as RecordedRun });
+const configured = after('PROVISIONED', 'CONFIRMED');
 const retired = { at: 1, by: 'operator' };
 
 test.each<[string, Start, boolean]>([
@@ -59,6 +59,7 @@ test.each<[string, Start, boolean]>([
     true,
   ],
   ['lost the binding of an enrolled node', { record: checkedInRecord('n1', 1, configured) }, false],
+  ['a node that has yet to report whether it is enrolled', { record: after('PROVISIONED') }, false],
   ['only deferred machines', { record: after('DEFERRED') }, false],
   ['only the report of a configured node', { record: { state: 'CONFIRMED', expectConfigured: true } }, false],
   ['configured an approved node', { record: configured, binding: { approvedBy: 'operator' } }, false],

@@ -37,7 +37,9 @@ async function hasOnlyKeylessNodes(records: Stores['records']): Promise<boolean>
   let page = await records.list({}, '', pageSize);
   while (page.length > 0) {
     if (page.some(({ checkIn }) => checkIn !== undefined)) return false;
-    hasConfigured ||= page.some(({ run }) => run?.outcome === 'PROVISIONED' && run.configurationDigest);
+    hasConfigured ||= page.some(
+      ({ run }) => run?.outcome === 'PROVISIONED' && run.confirmation === 'CONFIRMED',
+    );
     page = await records.list({}, page.at(-1)?.identity ?? '', pageSize);
   }
   return hasConfigured;

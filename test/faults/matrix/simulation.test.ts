@@ -15,7 +15,9 @@ test('a node that boots is provisioned and confirmed', async () => {
 
 test('a node does not miss its confirmation while it waits for a long restart_splay', async () => {
   const splayMs = 600_000;
-  const simulation = await Simulation.open({ settings: { restart_splay: splayMs } });
+  const simulation = await Simulation.open({
+    settings: { restart_splay: splayMs, confirm_timeout: undefined },
+  });
   const node = simulation.addNode('n1.example.net');
   node.start();
   await simulation.advance(splayMs / 3);
