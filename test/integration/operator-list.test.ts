@@ -8,6 +8,7 @@ import { sitePaths } from '../../cli/site/file-table.ts';
 import { withOldStores } from '../../services/provisioner/offline/restore.ts';
 import { systemClock } from '../../shared/async/clock.ts';
 import { silentLogger } from '../../shared/telemetry/logger.ts';
+import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
 import { storesOf } from '../support/backup-suite.ts';
 import { slipway } from '../support/fakes/fake-terminal.ts';
 import { describeOperatorList, siteWithLaptops } from '../support/operator-list-suite.ts';
@@ -77,8 +78,8 @@ test("each command that signs with the site's files adds its credential to the a
     [
       'eve given the admin role by operator',
       'eve given the admin role by operator',
-      'by operator for web-1',
-      'by operator for any name',
+      'by operator: ',
+      `by operator: ${readProvisioningToken(readFileSync(token, 'utf8').trim()).fingerprint}`,
       'ci given the operator role by operator',
     ].map((text) => expect.stringContaining(text)),
   );

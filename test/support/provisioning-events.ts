@@ -147,7 +147,7 @@ export function sampleEvents(
     },
     SECRET_SET: { type: 'SECRET_SET', by: 'admin', name: 'db_password', forNode: identity('db-1') },
     SECRET_DELETED: { type: 'SECRET_DELETED', by: 'admin', name: 'db_password', forNode: identity('db-2') },
-    TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32), identities: [] },
+    TOKEN_ISSUED: { type: 'TOKEN_ISSUED', by: 'admin', fingerprint: 'cd'.repeat(32) },
     TOKEN_REVOKED: { type: 'TOKEN_REVOKED', by: 'admin', fingerprint: 'cd'.repeat(32) },
     UPDATE_STARTED: {
       type: 'UPDATE_STARTED',

@@ -136,10 +136,7 @@ export function describeEvent({ details, node }: Event, view: View): string {
       const { by, name, node } = details.value;
       return printable(`by ${by}: ${name}${node === '' ? '' : ` for ${node}`}`);
     }
-    case 'tokenIssued': {
-      const { by, identities, fingerprint } = details.value;
-      return printable(`by ${by} for ${identities.join(' ') || 'any name'}: ${fingerprint}`);
-    }
+    case 'tokenIssued':
     case 'tokenRevoked':
       return printable(`by ${details.value.by}: ${details.value.fingerprint}`);
     case 'hookOutputRequest':

@@ -224,11 +224,7 @@ const events: readonly (readonly [keyof typeof EventType, Details, string])[] = 
     'by eve: pw for db-1',
   ],
   ['SECRET_DELETED', { $case: 'secretDeleted', value: { by: 'eve', name: 'pw', node: '' } }, 'by eve: pw'],
-  [
-    'TOKEN_ISSUED',
-    { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab', identities: ['web-*'] } },
-    'by eve for web-*: ab',
-  ],
+  ['TOKEN_ISSUED', { $case: 'tokenIssued', value: { by: 'eve', fingerprint: 'ab' } }, 'by eve: ab'],
   [
     'OPERATOR_ADDED',
     { $case: 'operatorAdded', value: { by: 'ann', holder: 'eve', role: 'admin', keyHash: 'ab' } },

@@ -72,7 +72,6 @@ describe('an encoded event', () => {
       // The released samples keep their bytes, so a later field is added here.
       const laterFields: Readonly<Record<string, object>> = {
         UPDATE_FINISHED: { cause: 'CONFIGURATION_REJECTED' },
-        TOKEN_ISSUED: { identities: ['web-*'], uses: 1, expiresAt: at },
       };
       const sample = { ...released, ...laterFields[released.type] };
       const fields = Object.entries(roundTrip(sample).details?.value ?? {});

@@ -125,9 +125,6 @@ describe('IssueToken', () => {
           type: 'TOKEN_ISSUED',
           by: '192.0.2.7',
           fingerprint,
-          identities: [],
-          uses: 1,
-          expiresAt: clock.now() + dayMs,
         },
       ],
     ]);
@@ -292,6 +289,6 @@ test('RecordToken lists and announces a token of the site once, and refuses any 
   const grant = { fingerprint: readProvisioningToken(token).fingerprint, identities: ['web-*'], uses: 2 };
   expect((await list()).tokens).toMatchObject([grant]);
   expect(events.publish.mock.calls).toEqual([
-    [{ type: 'TOKEN_ISSUED', by: '192.0.2.7', expiresAt: clock.now() + 60_000, ...grant }],
+    [{ type: 'TOKEN_ISSUED', by: '192.0.2.7', fingerprint: grant.fingerprint }],
   ]);
 });

@@ -354,14 +354,7 @@ type EventDetails =
   | { readonly type: 'HOOK_OUTPUT_REQUEST'; readonly identity: Identity; readonly by: string }
   | ({ readonly type: 'SECRET_SET' } & SecretChange)
   | ({ readonly type: 'SECRET_DELETED' } & SecretChange)
-  | {
-      readonly type: 'TOKEN_ISSUED';
-      readonly by: string;
-      readonly fingerprint: string;
-      readonly identities: readonly string[];
-      readonly uses?: number | undefined;
-      readonly expiresAt?: number | undefined;
-    }
+  | { readonly type: 'TOKEN_ISSUED'; readonly by: string; readonly fingerprint: string }
   | { readonly type: 'TOKEN_REVOKED'; readonly by: string; readonly fingerprint: string }
   | ({ readonly type: 'PROBLEM_STARTED'; readonly members: readonly string[] } & SiteProblem)
   | ({ readonly type: 'PROBLEM_ENDED'; readonly members: readonly string[] } & SiteProblem)

@@ -159,11 +159,17 @@ export class IssuedTokens {
     const { events, clock } = this.#options;
     const { fingerprint, id, maxUses: uses, requiresApproval, ephemeralSeconds, joinRule } = claims;
     const expiresAt = claims.expiresAt === undefined ? undefined : claims.expiresAt * 1000;
-    const grant = { by, identities: [...(claims.identities ?? [])], uses, expiresAt };
-    const issued = { ...grant, at: clock.now(), requiresApproval, ephemeralSeconds, joinRule, id };
+    const terms = {
+      identities: [...(claims.identities ?? [])],
+      uses,
+      requiresApproval,
+      ephemeralSeconds,
+      joinRule,
+    };
+    const issued = { by, at: clock.now(), expiresAt, ...terms, id };
     await this.#makeRoom();
     if (await this.#tokens.at(fingerprint).create(issued))
-      events.publish({ type: 'TOKEN_ISSUED', fingerprint, ...grant });
+      events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });
     return issued;
   }
 

@@ -1229,14 +1229,6 @@ export interface TokenIssued {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
-  /** Globs for the identities that may use it. Empty allows all. */
-  identities: string[];
-  /** How many nodes it may enrol. Not set if it has no such limit. */
-  uses?:
-    | number
-    | undefined;
-  /** Not set if it never expires. */
-  expiresAt: Date | undefined;
 }
 
 /** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */
@@ -6528,7 +6520,7 @@ export const SecretChange: MessageFns<SecretChange> = {
 };
 
 function createBaseTokenIssued(): TokenIssued {
-  return { by: "", fingerprint: "", identities: [], uses: undefined, expiresAt: undefined };
+  return { by: "", fingerprint: "" };
 }
 
 export const TokenIssued: MessageFns<TokenIssued> = {
@@ -6538,15 +6530,6 @@ export const TokenIssued: MessageFns<TokenIssued> = {
     }
     if (message.fingerprint !== undefined && message.fingerprint !== "") {
       writer.uint32(18).string(message.fingerprint);
-    }
-    for (const v of message.identities ?? []) {
-      writer.uint32(26).string(v!);
-    }
-    if (message.uses !== undefined) {
-      writer.uint32(32).uint32(message.uses);
-    }
-    if (message.expiresAt !== undefined) {
-      Timestamp.encode(toTimestamp(message.expiresAt), writer.uint32(42).fork()).join();
     }
     return writer;
   },
@@ -6580,30 +6563,6 @@ export const TokenIssued: MessageFns<TokenIssued> = {
             message.fingerprint = reader.string();
             continue;
           }
-          case 3: {
-            if (tag !== 26) {
-              break;
-            }
-
-            message.identities.push(reader.string());
-            continue;
-          }
-          case 4: {
-            if (tag !== 32) {
-              break;
-            }
-
-            message.uses = reader.uint32();
-            continue;
-          }
-          case 5: {
-            if (tag !== 42) {
-              break;
-            }
-
-            message.expiresAt = fromTimestamp(Timestamp.decode(reader, reader.uint32()));
-            continue;
-          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -6623,9 +6582,6 @@ export const TokenIssued: MessageFns<TokenIssued> = {
     const message = createBaseTokenIssued();
     message.by = object.by ?? "";
     message.fingerprint = object.fingerprint ?? "";
-    message.identities = object.identities?.map((e) => e) || [];
-    message.uses = object.uses ?? undefined;
-    message.expiresAt = object.expiresAt ?? undefined;
     return message;
   },
 };

@@ -1244,14 +1244,6 @@ export interface TokenIssued {
   by: string;
   /** The token's SHA-256 fingerprint, in hex. */
   fingerprint: string;
-  /** Globs for the identities that may use it. Empty allows all. */
-  identities: string[];
-  /** How many nodes it may enrol. Not set if it has no such limit. */
-  uses?:
-    | number
-    | undefined;
-  /** Not set if it never expires. */
-  expiresAt?: Date | undefined;
 }
 
 /** An admin revoked a provisioning token. Emitted again if the revocation is written back after a restore. */
