@@ -1,6 +1,6 @@
 // Tests the list of operators' certificates against a real provisioner, with data_dir.
 
-import { readFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { withOperators } from '../../cli/connection/connect.ts';
@@ -128,6 +128,8 @@ test('the site and the holder see an expiry, until the holder uses a renewed cer
 test('a data_dir that has only its callers does not count as used', async () => {
   const { site } = await siteWithLaptops();
   const options = { dataDir: join(site, 'data'), site: 'default', log: silentLogger(), clock: systemClock };
+  // This keeps the store closed.
+  writeFileSync(join(site, 'has-run.txt'), '');
   const isUsedAfter = async (space: string) => {
     const stores = await storesOf(site);
     await stores.keyed.put(space, 'key', {}, { ifVersion: null });
