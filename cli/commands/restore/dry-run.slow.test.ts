@@ -161,13 +161,15 @@ test.each(['--compose', '--kubernetes'])('accepts the backup of a %s site', asyn
   expect(out).toContain('with 2 files for single nodes');
 });
 
+const noNames = expect.stringMatching(/^warning: the backup has no names[^\n]*\n$/);
+
 test('accepts a site without its CA key, token, user data and helper', async () => {
   const { site, file, ok } = await siteWithSecrets();
   for (const name of ['certs/ca-key.pem', 'provisioning.jwt', 'cloud-init.yaml', 'helper.sh'])
     rmSync(join(site, name));
   editSettings(site, { helper: undefined, features: { jwt: true, files: true } });
   await ok('backup', file);
-  expect(await dryRun(file)).toMatchObject({ code: 0, err: '' });
+  expect(await dryRun(file)).toMatchObject({ code: 0, err: noNames });
 });
 
 test("uses the backup's files for absolute paths, and never the live site's", async () => {
@@ -189,7 +191,7 @@ test("uses the backup's files for absolute paths, and never the live site's", as
   expect(err).toContain(`the secret shared: ${site}/secrets/shared does not exist`);
   await ok('backup', `${file}2`);
   rmSync(site, { recursive: true });
-  expect(await dryRun(`${file}2`)).toMatchObject({ code: 0, err: '' });
+  expect(await dryRun(`${file}2`)).toMatchObject({ code: 0, err: noNames });
 });
 
 test('fails for a key outside the site, but only warns about secrets outside it', async () => {
