@@ -133,6 +133,7 @@ describe('credential rotation during provisioning', () => {
       tls: { mode: 'required', ...tls.paths },
       workers: 4,
       features: { ed25519: true },
+      node_keys: 'off',
       token_file: 'tokens',
       jwt_verify_cert: 'org.pub',
       jwt_signing_key: 'signing.seed',

@@ -97,9 +97,7 @@ describe('.gitignore', () => {
     await ok('operator', 'add', 'ops', '--output', join(site, 'ops.slipway.json'));
     await ok('backup', join(site, 'site.tar.gz'));
     write(site, { 'agent-state/node-key.json': '', 'node/password': '', 'site.seed.bak': '' });
-    expect((await init(site, '--force', '--assume-not-revoked')).err).toMatch(
-      /^warning: could not check the revocations .*\n$/,
-    );
+    expect((await init(site, '--force', '--assume-not-revoked')).err).toBe('');
     const expected = `.gitignore agent.yaml ca-statements.json certs/ca.pem certs/discovery.pem certs/operator.pem
       certs/provisioner.pem certs/viewer.pem discovery.yaml has-run.txt helper.sh node-ca.pem nodes.csv profiles.yaml
       provisioner.yaml revoked-tokens.txt site.public templates/motd`;

@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { hash } from 'node:crypto';
 import {
   appendFileSync,
   existsSync,
@@ -38,12 +39,18 @@ test('an update does what its plan said, and the plan follows the settings of th
   );
   writeFileSync(at('restored/a'), 'original');
   symlinkSync(at('restored/a'), at('link'));
-  writeFileSync(at('left/a'), Buffer.alloc(2 ** 24 + 1));
+  writeFileSync(at('left/a'), 'original');
   await edit('link', 'deleted/a', 'left/a', 'same/a');
-  const agent = site.agent({ SLIPWAY_IDENTITY: identity });
+  const first = site.agent({ SLIPWAY_IDENTITY: identity });
   await site.confirmed();
   expect((await plan()).result).toContain('UNCHANGED');
 
+  // A replaced file stays in place if the node has lost its original.
+  await first.stop();
+  rmSync(join(site.directory, 'agent-state/state/originals', hash('sha256', at('left/a'))));
+  const agent = site.agent({ SLIPWAY_IDENTITY: identity });
+  const dropAll = async () => (await edit('same/a')).effects?.leftInPlace;
+  await expect.poll(dropAll, { timeout: timeoutMs, interval: 1_000 }).toHaveLength(1);
   const { effects } = await edit('same/a');
   expect(effects).toMatchObject({
     restored: [at('link')],
