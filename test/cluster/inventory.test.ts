@@ -21,6 +21,7 @@ const real = 'real.example.net';
 async function openSite() {
   const { url } = await postgres().createDatabase();
   const { root, site, file, run, ok, address } = await siteToBackUp(url);
+  appendFileSync(join(site, 'provisioner.yaml'), 'empty_store: open\n');
   const ports = await freePorts(['inventory', 'member', 'first', 'moved']);
   const receiver = await Receiver.start();
   const webhook = {
