@@ -38,7 +38,7 @@ export interface WrittenEnrolment {
   readonly tls: { readonly mode: string };
 }
 
-/** Returns the settings with their defaults. A default is off if the operator has turned off what it needs. */
+/** Returns the settings with their defaults. A default is off if the operator has turned off its prerequisite. */
 export function enrolmentOf(written: WrittenEnrolment): EnrolmentSettings {
   const canBind = written.tls.mode !== 'insecure' && needsTokens(written.features);
   const mode = written.node_keys ?? (canBind ? 'required' : 'off');

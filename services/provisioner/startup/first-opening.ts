@@ -1,6 +1,6 @@
 // Opens enrolment at start if a store that has never been opened cannot be the replacement of a lost one.
 //
-// That is known in two cases. The site has never run: its store is in its directory, and this start has created
+// Two cases prove that. The site has never run: its store is in its directory, and this start has created
 // has-run.txt there. Or the store has configured nodes without binding any, which it did while node keys or
 // `empty_store` were off. A closed store cannot reach that state, because it configures only approved nodes, and an
 // approval is a binding. Every other store waits for "slipway identity open".
@@ -20,7 +20,7 @@ export async function openUnlessLost(
   enrolment: Pick<EnrolmentSwitch, 'openIfSafe'>,
 ): Promise<void> {
   const isFirstRun = siteDirectory !== undefined && (await markAsRun(siteDirectory));
-  // A member's directory says nothing about the cluster's database.
+  // A member's directory can be new although the cluster's database has been lost.
   const isNewSite = isFirstRun && member === undefined;
   await enrolment.openIfSafe(async () => {
     if (await hasNodeKeyBinding(keyed)) return false;
