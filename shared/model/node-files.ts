@@ -2,6 +2,7 @@
 // both apply to them.
 
 import { posix } from 'node:path';
+import { isWithin } from './file-rules.ts';
 import { secretNamePattern } from './secret-name.ts';
 
 /** A regular file to install on a node. */
@@ -26,6 +27,21 @@ export interface SecretUse {
   readonly standardFiles: boolean;
   /** Undefined if the node does not receive the values. */
   readonly values?: readonly NamedSecret[] | undefined;
+}
+
+const othersMayRead = 0o004;
+const othersMayEnter = 0o001;
+
+/** Returns the files that others cannot read, because of their own mode or that of one of the directories. */
+export function privateFiles(files: readonly NodeFile[], directories: readonly NodeDirectory[]): NodeFile[] {
+  const denies = (mode: number | undefined, permission: number) => ((mode ?? permission) & permission) === 0;
+  const closed = directories
+    .filter(({ mode }) => denies(mode, othersMayEnter))
+    .map(({ path }) => posix.join(path, '.'));
+  return files.filter(
+    ({ path, mode }) =>
+      denies(mode, othersMayRead) || closed.some((directory) => isWithin(posix.normalize(path), directory)),
+  );
 }
 
 export interface NamedSecret {

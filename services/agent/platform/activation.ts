@@ -22,7 +22,7 @@ import {
   rollbackIncompletePrefix,
 } from '../../../shared/model/activation-failure.ts';
 import { clip, keepEnds } from '../../../shared/text.ts';
-import { privatePaths, withInstalled } from './delivered-credentials.ts';
+import { withInstalled } from './delivered-credentials.ts';
 import { type Failure, failureOf, maxSummaryBytes } from './failure-text.ts';
 import {
   backupDirectory,
@@ -148,10 +148,13 @@ export class Activation {
       ...this.#journal,
       run_kind: kind,
       reconnect_timeout_ms: update?.reconnectTimeoutMs,
-      secret_paths: this.#secretPaths(this.#journal.secret_paths),
+      secret_paths: this.#withManifest('secretPaths', this.#journal.secret_paths),
       new_secret_paths: configuration.secretPaths && [...configuration.secretPaths],
-      new_private_paths:
-        kind === 'renewal' ? this.#journal.private_paths : privatePaths(this.#journal, configuration),
+      private_paths: this.#withManifest(
+        'privatePaths',
+        this.#journal.private_paths,
+        configuration.privatePaths,
+      ),
       new_managed: kind === 'renewal' ? this.#journal.managed : management && configuration.managed,
     };
     const isInstalled = this.#journal.transaction?.phase === 'ACTIVATED';
@@ -227,10 +230,14 @@ export class Activation {
     }
   }
 
-  /** Merges the lists with the manifest's secret paths, in case the journal was deleted. */
-  #secretPaths(...lists: readonly (readonly string[] | undefined)[]): string[] | undefined {
-    const { status, secretPaths } = this.#store.state.configuration ?? {};
-    const paths = [...lists, status === 'COMMITTED' ? [] : secretPaths].flatMap((list) => list ?? []);
+  /** Merges the lists with that of the manifest, in case the journal was deleted. */
+  #withManifest(
+    key: 'secretPaths' | 'privatePaths',
+    ...lists: readonly (readonly string[] | undefined)[]
+  ): string[] | undefined {
+    const { configuration } = this.#store.state;
+    const installed = configuration?.status === 'COMMITTED' ? [] : configuration?.[key];
+    const paths = [...lists, installed].flatMap((list) => list ?? []);
     return paths.length === 0 ? undefined : [...new Set(paths)];
   }
 
@@ -263,16 +270,15 @@ export class Activation {
       .map(({ path }) => path);
     const ownDirectories = new Set([...(this.#journal.created_directories ?? []), ...directories]);
     // A dropped file that was left in place still holds its secret.
-    const untouched = this.#journal.secret_paths?.filter(
-      (path) => !transaction.changes.some((each) => each.path === path) && lstatIfExists(path),
-    );
+    const isUntouched = (path: string) =>
+      !transaction.changes.some((each) => each.path === path) && lstatIfExists(path) !== undefined;
     this.#managedSteps?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
       managed: this.#journal.new_managed,
       hook_run: undefined,
-      secret_paths: this.#secretPaths(untouched),
-      private_paths: this.#journal.new_private_paths,
+      secret_paths: this.#withManifest('secretPaths', this.#journal.secret_paths?.filter(isUntouched)),
+      private_paths: this.#withManifest('privatePaths', this.#journal.private_paths?.filter(isUntouched)),
       originals,
       overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),
@@ -299,7 +305,7 @@ export class Activation {
       const { secret_paths: before, new_secret_paths: added } = this.#journal;
       this.#journal = {
         ...withInstalled(this.#journal, stuck),
-        secret_paths: this.#secretPaths(before, added),
+        secret_paths: this.#withManifest('secretPaths', before, added),
       };
     }
     this.#journal = {

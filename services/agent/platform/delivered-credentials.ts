@@ -3,7 +3,6 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
-import type { CommittedConfiguration } from '../../../shared/agent/state/node-state.ts';
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import { maxFileBytes } from '../../../shared/files/text-file.ts';
 import type { Journal } from './journal.ts';
@@ -31,13 +30,14 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
   );
   const created = new Set(journal.created);
   const originals = restorableOriginals(journal, directories.state_dir, new Targets(policy, journal, []));
-  const mayBeNeeded = (path: string) =>
-    journal.private_paths?.includes(path) &&
-    !created.has(path) &&
-    !originals.some((each) => each.path === path);
+  const originalOf = (path: string) =>
+    journal.secret_paths?.includes(path) || journal.private_paths?.includes(path)
+      ? originals.find((each) => each.path === path)
+      : undefined;
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||
-    (journal.secret_paths?.includes(path) && !mayBeNeeded(path)) ||
+    journal.secret_paths?.includes(path) ||
+    (journal.private_paths?.includes(path) && (created.has(path) || originalOf(path) !== undefined)) ||
     withRegularFile(pinned, (descriptor, { mode, size }) => {
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
@@ -49,23 +49,13 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
       if (!isCredential(path, pinned)) return false;
-      const original = journal.secret_paths?.includes(path) && originals.find((each) => each.path === path);
+      const original = originalOf(path);
       if (!original || !restoreOriginal(original, pinned, directories.state_dir)) unlinkSync(pinned);
       return true;
     });
     if (isRemoved) syncDirectory(dirname(path));
     return isRemoved;
   });
-}
-
-/** Returns the journal's `private_paths` after a configuration. Only a helper's leaves out `resetAttributes`. */
-export function privatePaths(
-  { private_paths: earlier = [] }: Journal,
-  { secretPaths = [], resetAttributes }: Pick<CommittedConfiguration, 'secretPaths' | 'resetAttributes'>,
-): string[] | undefined {
-  const others = earlier.filter((path) => !secretPaths.includes(path));
-  const paths = resetAttributes ? others : [...others, ...secretPaths];
-  return paths.length > 0 ? paths : undefined;
 }
 
 /** Adds installed files to the journal's list. A stored journal without `replaced` lists only the created files. */

@@ -52,11 +52,12 @@ async function removeCredentials(access: JournalAccess, options: FormerNodeOptio
   const failed = (journal.unstopped_services ?? []).map(({ name }) => name);
   // A restored file belongs to the machine again.
   const restored = paths.filter((path) => lstatIfExists(path) !== undefined);
-  const { originals, overrides, replaced, secret_paths: secretPaths } = journal;
+  const { originals, overrides, replaced, secret_paths: secretPaths, private_paths: privatePaths } = journal;
   access.record({
     originals: originals?.filter(({ path }) => !restored.includes(path)),
     replaced: replaced?.filter((path) => !restored.includes(path)),
     secret_paths: secretPaths?.filter((path) => !restored.includes(path)),
+    private_paths: privatePaths?.filter((path) => !restored.includes(path)),
     overrides: overrides && remainingOverrides(overrides, restored),
     renamed: undefined,
     has_activated: false,

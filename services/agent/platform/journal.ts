@@ -145,10 +145,8 @@ const journalSchema = z.object({
   secret_paths: z.array(z.string()).optional(),
   /** The files with a secret in the latest activation, even if it is in progress or was rolled back. */
   new_secret_paths: z.array(z.string()).optional(),
-  /** The files that count as secret only because a helper has delivered them with a private mode. */
+  /** A helper's files that others cannot read, including those of the latest activation and dropped ones. */
   private_paths: z.array(z.string()).optional(),
-  /** Becomes `private_paths` if the latest activation succeeds. */
-  new_private_paths: z.array(z.string()).optional(),
   /** Set from when the node's name changes until the former node's credentials are removed. */
   renamed: z.boolean().optional(),
   /** The host names that activations have given the machine. They do not change the node's name. */

@@ -54,7 +54,7 @@ import { assertStaysUnmanaged, type Management, withServicePaths } from './manag
 import { restorableOriginals } from './originals.ts';
 import { earlierAttributesOf } from './overrides.ts';
 import { linksIn } from './paths.ts';
-import { readWithheldOutput, withholdOutput } from './private-output.ts';
+import { pathsWithSecrets, readWithheldOutput, withholdOutput } from './private-output.ts';
 import type { SiteProbe } from './reconnect.ts';
 import { findReasonToReprovision, isClockSet } from './self-check.ts';
 import type { ServiceSettings } from './service.ts';
@@ -352,9 +352,8 @@ export class LinuxPlatform implements Platform {
 
   async #reviewSecrets(store: NodeStore): Promise<void> {
     const { state_dir: stateDir } = this.#options.config;
-    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(stateDir);
-    const review = (state: NodeState) =>
-      reviewSecrets(state, [...installed, ...attempted], readWithheldOutput(stateDir));
+    const paths = pathsWithSecrets(stateDir);
+    const review = (state: NodeState) => reviewSecrets(state, paths, readWithheldOutput(stateDir));
     // The agent must also start on a full disk. The next start tries again.
     await store.save(review).catch(() => {});
   }

@@ -9,6 +9,7 @@ import { agentConfiguration } from '../../../test/support/agent-configurations.t
 import { boundCall } from '../../../test/support/agent-updates.ts';
 import { snapshot } from '../../../test/support/directory-snapshot.ts';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
+import { readState } from '../control/state-dir.ts';
 import { removeDeliveredCredentials } from './delivered-credentials.ts';
 import { readJournal, writeJournal } from './journal.ts';
 
@@ -326,11 +327,23 @@ test.each([
   ["a profile's secret is deleted without an original", { keepOriginals: undefined }, /^deleted$/],
 ])('when a disk is reused, %s', async (_, changes, expected) => {
   const node = new Machine().own('sudoers', 0o440);
-  const secrets = { paths: [join(node.allowed, 'sudoers')], standardFiles: false, salt: Buffer.alloc(32) };
+  const path = join(node.allowed, 'sudoers');
+  const isFromHelper = 'resetAttributes' in changes;
+  const secrets = (isMarked: boolean) => ({
+    paths: isMarked ? [path] : [],
+    standardFiles: false,
+    salt: Buffer.alloc(32),
+  });
   // The update has to reverse the kind of the first configuration.
-  const first = { resetAttributes: 'resetAttributes' in changes || undefined, secrets };
+  const first = { resetAttributes: isFromHelper || undefined, secrets: secrets(isFromHelper) };
   await node.apply({ sudoers: { mode: 0o440, content: 'first' } }, { ...changes, ...first });
-  await node.apply({ sudoers: { mode: 0o440 } }, { ...changes, secrets });
+  await node.apply({ sudoers: { mode: 0o440 } }, { ...changes, secrets: secrets(!isFromHelper) });
+  // Every release deletes the files that these lists name.
+  const lists = [
+    readJournal(node.stateDir).secret_paths,
+    (await readState(node.stateDir))?.configuration?.secretPaths,
+  ];
+  expect(lists).toEqual(isFromHelper ? [undefined, undefined] : [[path], [path]]);
   const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
   removeDeliveredCredentials(readJournal(node.stateDir), directories);
   expect(node.tree().sudoers ?? 'deleted').toMatch(expected);

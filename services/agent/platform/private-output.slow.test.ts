@@ -28,3 +28,20 @@ test.each([
   await node.provision({ files: [node.file('password', 'planted')] });
   expect(await node.failure()).toMatch(expected);
 });
+
+test.each([
+  [0o600, 0o755, /stays on the node/],
+  [0o644, 0o750, /stays on the node/],
+  [0o644, 0o755, /planted$/],
+])(
+  "treats a helper's new file by its mode %d and its directory's mode %d",
+  async (mode, closed, expected) => {
+    const node = new LinuxAgentHarness();
+    node.hooks = { activate: 'cat $APP/db/password; false', rollback: 'true' };
+    await node.provision({
+      files: [node.file('db/password', 'planted', { mode })],
+      directories: [{ path: join(node.allowed, 'db'), mode: closed, owner: '', group: '' }],
+    });
+    expect(await node.failure()).toMatch(expected);
+  },
+);

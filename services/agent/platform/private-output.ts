@@ -48,11 +48,8 @@ export function withholdOutput(
 ): string | undefined {
   const path = join(settings.state_dir, failureLogName);
   try {
-    const { secret_paths: installed = [], new_secret_paths: attempted = [] } = readJournal(
-      settings.state_dir,
-    );
     const isPrivate = (each: string) => mayRead(settings, service, each) || quotesFile(failure, each);
-    if (!failure.includes('PRIVATE KEY-----') && ![...installed, ...attempted].some(isPrivate))
+    if (!failure.includes('PRIVATE KEY-----') && !pathsWithSecrets(settings.state_dir).some(isPrivate))
       return undefined;
     replaceFileSync(
       path,
@@ -66,6 +63,14 @@ export function withholdOutput(
   } catch (error) {
     return `${withheldPrefix}, and cannot be saved in ${path}: ${messageOf(error)}`;
   }
+}
+
+/** Returns the files that may hold a secret, or did so in the latest activation. @throws as `readJournal` does */
+export function pathsWithSecrets(stateDir: string): string[] {
+  const journal = readJournal(stateDir);
+  return [journal.secret_paths, journal.new_secret_paths, journal.private_paths].flatMap(
+    (list) => list ?? [],
+  );
 }
 
 /**

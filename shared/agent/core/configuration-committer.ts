@@ -32,7 +32,13 @@ import type { AgentOptions } from './agent-options.ts';
 import { readSettings } from './arguments.ts';
 import type { CertificateKeys } from './certificate-keys.ts';
 import { type Configuration, filesOf, tlsKeysOf, type ValidatedConfiguration } from './configuration.ts';
-import { readKeptFiles, secretPaths, sentCredentials, stayingCredentials } from './configured-credentials.ts';
+import {
+  privatePaths,
+  readKeptFiles,
+  secretPaths,
+  sentCredentials,
+  stayingCredentials,
+} from './configured-credentials.ts';
 import { matchNodeKeys } from './key-match.ts';
 import type { CommitGuard, MutationLock } from './mutation-lock.ts';
 import { RefusedError } from './refusal.ts';
@@ -122,6 +128,7 @@ export class ConfigurationCommitter {
         links,
         enablesProvisioning: enables || undefined,
         secretPaths: secretPaths(configuration, files),
+        privatePaths: privatePaths(configuration, files),
         credentialFiles,
         credentials: this.#credentialTimes(configuration),
       };
@@ -197,6 +204,7 @@ export class ConfigurationCommitter {
         reconnectTimeoutMs: isRenewal ? undefined : configuration.reconnectTimeoutMs,
         managed: validated.managed,
         secretPaths: secretPaths(configuration, files),
+        privatePaths: isRenewal ? undefined : privatePaths(configuration, files),
         // The paths of kept certificates are already resolved.
         links: links && [...new Set([...links, ...(keptFiles.length > 0 ? (installed.links ?? []) : [])])],
         keys: keys.map(({ path }) => path),

@@ -2,6 +2,7 @@
 
 import { hash } from 'node:crypto';
 import { basename } from 'node:path';
+import { privateFiles } from '../../model/node-files.ts';
 import { credentialFilesOf, inferCredentialFiles, pathsOfCredential } from '../state/credential-files.ts';
 import type { FileContent } from '../state/files.ts';
 import { privateKeyName, settingsFile } from '../state/layout.ts';
@@ -55,6 +56,22 @@ export function secretPaths(
   const paths = [
     ...(secrets?.paths ?? []).flatMap((path) => plannedPath(configuration, planned, path) ?? []),
     ...standard.flatMap((name) => others.find(({ path }) => basename(path) === name)?.path ?? []),
+  ];
+  return paths.length > 0 ? [...new Set(paths)] : undefined;
+}
+
+/** Returns the installed paths of a helper's files that others cannot read, or undefined if there is none. */
+export function privatePaths(
+  configuration: Configuration,
+  planned: readonly FileContent[],
+): string[] | undefined {
+  const { files, directories, resetAttributes } = configuration;
+  // Only a helper's configuration leaves out `resetAttributes`.
+  if (resetAttributes) return undefined;
+  const paths = [
+    ...privateFiles(files, directories).flatMap(
+      ({ path }) => plannedPath(configuration, planned, path) ?? [],
+    ),
     ...planned.filter(({ staysPrivate }) => staysPrivate).map(({ path }) => path),
   ];
   return paths.length > 0 ? [...new Set(paths)] : undefined;

@@ -48,7 +48,8 @@ export function reviewSecrets(state: NodeState, paths: readonly string[], withhe
   }
   if (configuration?.status !== 'INSTALLED' || configurationIdOf(configuration) !== known.latest?.runId)
     return state;
-  if (!paths.every((path) => configuration.secretPaths?.includes(path))) return state;
+  const { secretPaths = [], privatePaths = [] } = configuration;
+  if (!paths.every((path) => secretPaths.includes(path) || privatePaths.includes(path))) return state;
   const { names } = known.latest;
   const recent = (names ?? []).flatMap((name) =>
     known.values.filter((each) => each.name === name).slice(0, valuesPerName),

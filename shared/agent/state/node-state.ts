@@ -70,6 +70,8 @@ export interface CommittedConfiguration {
   readonly managed?: ManagedSettings | undefined;
   /** The files that hold a secret. */
   readonly secretPaths?: readonly string[] | undefined;
+  /** A helper's files that others cannot read, and that may therefore hold a secret. */
+  readonly privatePaths?: readonly string[] | undefined;
   /** Null if no credential expires. Undefined if the stored manifest lacks the key. */
   readonly credentials?: CredentialTimes | null | undefined;
   /** The last update or renewal that was activated. `runId` and `digest` stay those of the provisioning run. */

@@ -28,7 +28,8 @@ export function acceptedUpdate(state: NodeState): PendingUpdate | undefined {
 export function promoteUpdate(state: NodeState, now: number): NodeState {
   const { configuration: old, pending } = state;
   if (old === undefined || pending === undefined) return state;
-  const { runId, files, directories, links, credentials, credentialFiles, secretPaths } = pending;
+  const { runId, files, directories, links, credentials, credentialFiles, secretPaths, privatePaths } =
+    pending;
   const renewed = old.files.map((file) => files.find(({ path }) => path === file.path) ?? file);
   const content =
     pending.kind === 'renewal'
@@ -37,7 +38,7 @@ export function promoteUpdate(state: NodeState, now: number): NodeState {
           credentialFiles: credentialFiles ?? old.credentialFiles,
           configurationId: configurationIdOf(old),
         }
-      : { files, directories, links, credentialFiles, secretPaths, configurationId: runId };
+      : { files, directories, links, credentialFiles, secretPaths, privatePaths, configurationId: runId };
   return {
     ...withStage(state, runId, 'CONFIRMED', now),
     configuration: { ...old, ...content, credentials, updateRunId: runId },

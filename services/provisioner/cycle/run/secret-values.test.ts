@@ -36,10 +36,10 @@ const file = (mode?: string) => ({ path: '/etc/app/a', content: 'x', mode });
 
 test.each([
   [{ configuration: { a: 'b' } }, { paths: [], standardFiles: true }],
-  [{ files: [file('0640')] }, { paths: ['/etc/app/a'], standardFiles: false }],
+  [{ files: [file('0640')] }, { paths: [], standardFiles: false }],
   [
     { files: [file('0644')], directories: [{ path: '/etc/app/', mode: '0750' }] },
-    { paths: ['/etc/app/a'], standardFiles: false },
+    { paths: [], standardFiles: false },
   ],
   [{ files: [file('0644')], directories: [{ path: '/etc/ap', mode: '0700' }] }, undefined],
   [{ files: [file()] }, undefined],
