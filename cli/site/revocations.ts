@@ -190,7 +190,11 @@ async function askProvisioner(
   { connections, token }: RevocationSources,
   terminal: Output,
 ): Promise<StoreAnswer> {
-  const request = { tokenFingerprint: token?.fingerprint, tokenId: token?.id };
+  const request = {
+    tokenFingerprint: token?.fingerprint,
+    tokenId: token?.id,
+    tokenUnlimitedSince: token?.unlimitedSince,
+  };
   return await withFirstConnection(connections(), terminal, async ({ client, call }) => {
     const { revoked, tokenRevoked } = await call(client.listRevokedOperators, request);
     const { nodeKeys } = await call(ProvisionerServiceService.getStatus, {});

@@ -29,6 +29,8 @@ export interface ProvisioningClaims {
   readonly identities: readonly string[] | undefined;
   /** True if the token is valid only with a node key, because it has limits that only bindings can enforce. */
   readonly isLimited: boolean;
+  /** `iat`, or else 0, if the token limits neither its uses nor its identities. Otherwise undefined. */
+  readonly unlimitedSince: number | undefined;
   /** How many nodes the token may enrol (`extensions.slipway_max_uses`). Undefined allows any number. */
   readonly maxUses: number | undefined;
   /** Whether each new node waits for an operator (`extensions.slipway_require_approval`). */
@@ -131,11 +133,15 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   const maxUses = wholeClaim(claims, 'slipway_max_uses', 1, maxTokenUses);
   const { minSeconds, maxSeconds } = ephemeralLimits;
   const requiresApproval = switchClaim(claims, 'slipway_require_approval');
+  const identities = identitiesClaim(claims);
+  const isLimited = purpose !== provisioningPurpose || maxUses !== undefined || requiresApproval;
   return {
     fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
     id: textClaim(claims, 'jti'),
-    identities: identitiesClaim(claims),
-    isLimited: purpose !== provisioningPurpose || maxUses !== undefined || requiresApproval,
+    identities,
+    isLimited,
+    unlimitedSince:
+      isLimited || identities !== undefined ? undefined : Math.floor(Number(claims.get('iat')) || 0),
     maxUses,
     requiresApproval,
     isRebindable: switchClaim(claims, 'slipway_rebindable'),

@@ -36,6 +36,13 @@ it.each(Object.entries(encodings))('reads fingerprints, IDs and comments from %s
   expect(list?.has({ fingerprint: 'cd', id: '' })).toBe(false);
 });
 
+it('revokes the unlimited tokens that were issued up to a time', async () => {
+  const { list } = await open('unlimited:50\nUnlimited: 100 # a trial\n');
+  const times = [0, 100, 101, undefined];
+  const listed = times.map((unlimitedSince) => list?.listedAt({ ...token, unlimitedSince }) !== undefined);
+  expect(listed).toEqual([true, true, false, false]);
+});
+
 it('fails at start if the file is missing, or has an invalid line, which it does not quote', async () => {
   await expect(open(undefined)).rejects.toThrow('does not exist');
   await expect(open(`${entry}eyJsecret`)).rejects.toThrow(/^(?![\s\S]*eyJsecret)[\s\S]*line 2/);

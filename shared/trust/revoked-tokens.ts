@@ -1,4 +1,5 @@
-// Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT` or `jti:ID` per line, and `#` comments.
+// Reads and polls `revoked_tokens`: a file with one `sha256:FINGERPRINT`, `jti:ID` or `unlimited:TIME` per line, and
+// `#` comments.
 
 import { lstat, stat } from 'node:fs/promises';
 import type { Clock } from '../async/clock.ts';
@@ -20,7 +21,14 @@ export class RevocationListError extends Error {
 export type RevocationList = ReadonlySet<string>;
 
 /** The values by which a token can be revoked. */
-export type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'>;
+export type TokenNames = Pick<ProvisioningClaims, 'fingerprint' | 'id'> &
+  Partial<Pick<ProvisioningClaims, 'unlimitedSince'>>;
+
+/** Starts an entry that revokes every unlimited token that was issued up to a Unix time. */
+export const unlimitedPrefix = 'unlimited:';
+
+/** The entries with that prefix. A list can be long, and each report of a node looks its token up. */
+const unlimitedEntries = new WeakMap<RevocationList, readonly string[]>();
 
 /** The content of a new list. */
 export const emptyRevocationList =
@@ -34,12 +42,23 @@ export const maxRevocationListBytes = 16 * 2 ** 20;
 export function parseRevocationEntry(text: string): string | undefined {
   const fingerprint = /^sha256:\s*([0-9a-f]{64})$/i.exec(text)?.[1];
   if (fingerprint !== undefined) return `sha256:${fingerprint.toLowerCase()}`;
+  const issuedBy = /^unlimited:\s*(\d{1,12})$/i.exec(text)?.[1];
+  if (issuedBy !== undefined) return `${unlimitedPrefix}${Number(issuedBy)}`;
   const id = /^jti:\s*([!-"$-~]{1,256})$/i.exec(text)?.[1];
   return id === undefined ? undefined : `jti:${id}`;
 }
 
-export function isRevoked(list: RevocationList, { fingerprint, id }: TokenNames): boolean {
-  return list.size > 0 && (list.has(`sha256:${fingerprint}`) || list.has(`jti:${id}`));
+export function isRevoked(list: RevocationList, token: TokenNames): boolean {
+  return entriesFor(list, token).length > 0;
+}
+
+function entriesFor(list: RevocationList, { fingerprint, id, unlimitedSince }: TokenNames): string[] {
+  const named = [`sha256:${fingerprint}`, `jti:${id}`].filter((entry) => list.has(entry));
+  if (unlimitedSince === undefined) return named;
+  const byTime = unlimitedEntries
+    .getOrInsertComputed(list, () => [...list].filter((entry) => entry.startsWith(unlimitedPrefix)))
+    .filter((entry) => unlimitedSince <= Number(entry.slice(unlimitedPrefix.length)));
+  return [...named, ...byTime];
 }
 
 /** @throws RevocationListError */
@@ -66,7 +85,7 @@ export async function readEntries(path: string, entries: Set<string>): Promise<v
   }
   if (invalidLine === undefined) return;
   throw new RevocationListError(
-    `${path}, line ${invalidLine}: expected sha256:FINGERPRINT or jti:ID; add a token with \`slipway token revoke\``,
+    `${path}, line ${invalidLine}: expected sha256:FINGERPRINT, jti:ID or unlimited:TIME; add a token with \`slipway token revoke\``,
   );
 }
 
@@ -144,8 +163,7 @@ export class RevokedTokens extends FilePoller {
    * milliseconds, at which this process found the entry or, if it was there at start-up, at which the file had changed.
    */
   listedAt(token: TokenNames): number | undefined {
-    const entries = [`sha256:${token.fingerprint}`, `jti:${token.id}`];
-    const times = entries.flatMap((entry) => this.#listedAt.get(entry) ?? []);
+    const times = entriesFor(this.#entries, token).flatMap((entry) => this.#listedAt.get(entry) ?? []);
     return times.length === 0 ? undefined : Math.min(...times);
   }
 

@@ -1,8 +1,10 @@
 import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { loadSettingsOnly } from '../../../services/provisioner/config.ts';
 import { readProvisioningToken } from '../../../shared/trust/provisioning-token.ts';
+import { isRevoked, readRevocationList } from '../../../shared/trust/revoked-tokens.ts';
 import { snapshot } from '../../../test/support/directory-snapshot.ts';
 import { slipway, testFolder } from '../../../test/support/fakes/fake-terminal.ts';
 import { freePorts } from '../../demo/launch/ports.ts';
@@ -288,6 +290,26 @@ describe('slipway init --force --production', () => {
 
     for (const flags of [[], ['--production']]) await site.force(...flags, ...realHost);
     expect([site.settings(), site.starterFiles()]).toEqual([fresh.settings(), []]);
+  });
+
+  test.each([
+    ['present', []],
+    ['lost', ['provisioning.jwt', 'cloud-init.yaml']],
+  ])('revokes a token that a renewal has replaced, if the newest is %s', async (_, lost) => {
+    const site = await newSite();
+    const replaced = site.read('provisioning.jwt');
+    await site.force();
+    expect(site.read('provisioning.jwt')).not.toBe(replaced);
+    const sign = async (...limits: string[]) => {
+      const path = join(testFolder(), 'token');
+      await slipway(['token', 'provisioning', path, '--signing-key', site.path('site.seed'), ...limits]);
+      return readFileSync(path, 'utf8');
+    };
+    const tokens = [replaced, await sign('--uses', '1'), await sign('--identity', 'web-*')];
+    for (const name of lost) rmSync(site.path(name));
+    await site.force('--production', '--yes');
+    const list = await readRevocationList(site.path('revoked-tokens.txt'));
+    expect(tokens.map((each) => isRevoked(list, readProvisioningToken(each)))).toEqual([true, false, false]);
   });
 
   test('changes nothing without a terminal and --yes', async () => {

@@ -12,7 +12,7 @@ import { siteNetwork } from '../network.ts';
 import { type SettingValues, valueAt } from '../settings-editor.ts';
 import type { ExistingSettings } from './existing-settings.ts';
 import {
-  hasTrialRemains,
+  hasLostToken,
   hasUnlimitedToken,
   isStarterHelper,
   runsStarterHelper,
@@ -35,6 +35,8 @@ export interface Preset {
   /** True if an existing site of another kind becomes a production site. */
   readonly isConversion: boolean;
   readonly hasToken: boolean;
+  /** True if a conversion finds that the site has had an unlimited token, even if the file is gone. */
+  readonly losesToken: boolean;
   /** `starter` writes the script and its setting, and `unchanged` touches neither. */
   readonly helper: 'starter' | 'unchanged' | 'removed';
   /** The paths of the starter files that the site loses. */
@@ -67,6 +69,7 @@ export function choosePreset(site: string, existing: ExistingSettings, options: 
     startsProduction: settings === undefined && !hasToken,
     isConversion: false,
     hasToken,
+    losesToken: false,
     helper: hasToken && usesHelperOfInit(settings) ? 'starter' : 'unchanged',
     removedFiles: [],
   };
@@ -75,16 +78,17 @@ export function choosePreset(site: string, existing: ExistingSettings, options: 
 function productionPreset(site: string, existing: ExistingSettings, name: string | undefined): Preset {
   const settings = existing.provisioner?.editor.values;
   const readsProfileFiles = settings !== undefined && String(settings.publish) !== 'true';
-  const isConversion = readsProfileFiles || hasTrialRemains(site, existing);
+  const hadToken = hasUnlimitedToken(site, existing);
+  const losesToken = hadToken || hasLostToken(site, existing);
+  const helper = runsStarterHelper(site, settings?.helper) ? 'removed' : 'unchanged';
+  const isConversion = readsProfileFiles || losesToken || helper === 'removed';
   if (isConversion && settings !== undefined && valueAt(settings, 'tls.mode') === 'insecure')
     throw new CommandError(
       `cannot convert the site in ${printable(site)}: node keys need TLS, and tls.mode is insecure. Nothing was changed. First turn on TLS for the services and the nodes.`,
     );
-  const helper = runsStarterHelper(site, settings?.helper) ? 'removed' : 'unchanged';
   const script = siteFile(site, sitePaths.helper);
   const isScriptUsed = helper === 'unchanged' && String(settings?.helper).includes(sitePaths.helper);
   const tokenFiles = [sitePaths.token, sitePaths.userData].map((each) => siteFile(site, each));
-  const hadToken = hasUnlimitedToken(site, existing);
   const hasTrialToken = (path: string) =>
     hadToken ? existsSync(path) : unlimitedTokensIn([path]).length > 0;
   return {
@@ -92,6 +96,7 @@ function productionPreset(site: string, existing: ExistingSettings, name: string
     startsProduction: isConversion || settings === undefined,
     isConversion,
     hasToken: false,
+    losesToken,
     helper,
     removedFiles: [
       ...(isConversion ? tokenFiles.filter(hasTrialToken) : []),

@@ -24,10 +24,8 @@ export function hasUnlimitedToken(site: string, existing: ExistingSettings): boo
   return settings?.expiry_files === undefined && existsSync(siteFile(site, sitePaths.signingKey));
 }
 
-/** Returns true if the site has anything left of a trial, even only the settings that name a deleted token. */
-export function hasTrialRemains(site: string, existing: ExistingSettings): boolean {
-  if (hasUnlimitedToken(site, existing)) return true;
-  if (runsStarterHelper(site, existing.provisioner?.editor.values.helper)) return true;
+/** Returns true if the settings name the token of `init`, but the file is missing or damaged. */
+export function hasLostToken(site: string, existing: ExistingSettings): boolean {
   return isTokenLimited(site) === undefined && namesToken(existing);
 }
 

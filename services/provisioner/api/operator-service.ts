@@ -41,6 +41,7 @@ const revokeSchema = z.object({
 const listSchema = z.object({
   tokenFingerprint: keyHashArgument.optional(),
   tokenId: z.string().default(''),
+  tokenUnlimitedSince: z.number().optional(),
 });
 
 const recordSchema = z.object({
@@ -83,14 +84,21 @@ export function operatorService(options: OperatorServiceOptions): ServedService 
       return { ...reach, enforcedBy: [member ? `member ${member}` : 'the provisioner', ...reach.enforcedBy] };
     }),
     listRevokedOperators: unary(log, (request: unknown) => {
-      const { tokenFingerprint: fingerprint, tokenId: id } = parseRequest(listSchema, request);
+      const {
+        tokenFingerprint: fingerprint,
+        tokenId: id,
+        tokenUnlimitedSince: unlimitedSince,
+      } = parseRequest(listSchema, request);
       const revoked = [...revocations.all].map(([keyHash, { at, ...who }]) => ({
         keyHash,
         ...who,
         time: new Date(at),
       }));
       if (fingerprint === undefined) return { revoked };
-      return { revoked, tokenRevoked: tokenRevocations?.find({ fingerprint, id }) !== undefined };
+      return {
+        revoked,
+        tokenRevoked: tokenRevocations?.find({ fingerprint, id, unlimitedSince }) !== undefined,
+      };
     }),
     listOperators: unary(log, () => listOperators(directory)),
     recordOperators: unary(log, (request: unknown, context) =>

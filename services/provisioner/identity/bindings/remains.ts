@@ -6,6 +6,7 @@ import { messageOf } from '../../../../shared/errors.ts';
 import { tryParseJson } from '../../../../shared/json.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
 import { type CredentialKind, credentialId } from '../../../../shared/model/installation.ts';
+import { provisioningPurpose } from '../../../../shared/trust/provisioning-token.ts';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
 import type { ProfileSet } from '../../content/profiles/profile-set.ts';
 import { hasAction } from '../../content/profiles/schema.ts';
@@ -53,9 +54,13 @@ interface RemainingToken {
 }
 
 const claimsSchema = z.object({
+  purpose: z.string().optional(),
+  iat: z.number().default(0),
   exp: z.number().optional(),
   jti: z.string().default(''),
-  extensions: z.object({ slipway_max_uses: z.number().nullish() }).nullish(),
+  extensions: z
+    .object({ slipway_max_uses: z.number().nullish(), slipway_identities: z.unknown().optional() })
+    .nullish(),
 });
 
 /** Never rejects, because the retirement has already taken effect. */
@@ -137,7 +142,10 @@ async function remainingToken(
   const fingerprint = binding?.token;
   if (fingerprint === undefined || tokenRevocations === undefined) return undefined;
   const claims = claimsSchema.safeParse(tryParseJson(binding?.claims ?? '')).data;
-  if (tokenRevocations.find({ fingerprint, id: claims?.jti ?? '' }) !== undefined) return undefined;
+  const isUnlimited = claims?.purpose === provisioningPurpose && !claims.extensions?.slipway_identities;
+  const unlimitedSince = isUnlimited ? claims.iat : undefined;
+  if (tokenRevocations.find({ fingerprint, id: claims?.jti ?? '', unlimitedSince }) !== undefined)
+    return undefined;
   if (claims === undefined) return { fingerprint, termsKnown: false };
   const expiresAt = claims.exp === undefined ? undefined : claims.exp * 1000;
   if (expiresAt !== undefined && expiresAt <= clock.now()) return undefined;

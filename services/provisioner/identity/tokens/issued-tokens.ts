@@ -29,6 +29,8 @@ export const issuedTokenSchema = z.object({
   joinRule: z.string().optional(),
   /** The jti claim. */
   id: z.string().optional(),
+  /** As in the token's claims. */
+  unlimitedSince: z.number().optional(),
 });
 
 type IssuedToken = z.infer<typeof issuedTokenSchema>;
@@ -134,7 +136,8 @@ export class IssuedTokens {
     const listed: ListedToken[] = [];
     for (const fingerprint of [...fingerprints].sort().slice(0, limit)) {
       const revocation = revocations.all.get(fingerprint);
-      const found = tokenRevocations?.find({ fingerprint, id: issued.get(fingerprint)?.id ?? '' });
+      const { id = '', unlimitedSince } = issued.get(fingerprint) ?? {};
+      const found = tokenRevocations?.find({ fingerprint, id, unlimitedSince });
       listed.push({
         fingerprint,
         issued: issued.get(fingerprint),
@@ -166,7 +169,7 @@ export class IssuedTokens {
       ephemeralSeconds,
       joinRule,
     };
-    const issued = { by, at: clock.now(), expiresAt, ...terms, id };
+    const issued = { by, at: clock.now(), expiresAt, ...terms, id, unlimitedSince: claims.unlimitedSince };
     await this.#makeRoom();
     if (await this.#tokens.at(fingerprint).create(issued))
       events.publish({ type: 'TOKEN_ISSUED', by, fingerprint });

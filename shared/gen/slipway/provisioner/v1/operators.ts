@@ -52,7 +52,11 @@ export interface ListRevokedOperatorsRequest {
     | string
     | undefined;
   /** That token's jti claim, if it has one. */
-  tokenId?: string | undefined;
+  tokenId?:
+    | string
+    | undefined;
+  /** That token's iat claim, if it limits neither its uses nor its identities. */
+  tokenUnlimitedSince?: number | undefined;
 }
 
 /** The result of ListRevokedOperators. */
@@ -259,7 +263,7 @@ export const RevokeOperatorResponse: MessageFns<RevokeOperatorResponse> = {
 };
 
 function createBaseListRevokedOperatorsRequest(): ListRevokedOperatorsRequest {
-  return { tokenFingerprint: undefined, tokenId: undefined };
+  return { tokenFingerprint: undefined, tokenId: undefined, tokenUnlimitedSince: undefined };
 }
 
 export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest> = {
@@ -269,6 +273,9 @@ export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest
     }
     if (message.tokenId !== undefined) {
       writer.uint32(18).string(message.tokenId);
+    }
+    if (message.tokenUnlimitedSince !== undefined) {
+      writer.uint32(25).double(message.tokenUnlimitedSince);
     }
     return writer;
   },
@@ -302,6 +309,14 @@ export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest
             message.tokenId = reader.string();
             continue;
           }
+          case 3: {
+            if (tag !== 25) {
+              break;
+            }
+
+            message.tokenUnlimitedSince = reader.double();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -321,6 +336,7 @@ export const ListRevokedOperatorsRequest: MessageFns<ListRevokedOperatorsRequest
     const message = createBaseListRevokedOperatorsRequest();
     message.tokenFingerprint = object.tokenFingerprint ?? undefined;
     message.tokenId = object.tokenId ?? undefined;
+    message.tokenUnlimitedSince = object.tokenUnlimitedSince ?? undefined;
     return message;
   },
 };

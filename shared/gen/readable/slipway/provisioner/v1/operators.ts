@@ -34,7 +34,11 @@ export interface ListRevokedOperatorsRequest {
     | string
     | undefined;
   /** That token's jti claim, if it has one. */
-  tokenId?: string | undefined;
+  tokenId?:
+    | string
+    | undefined;
+  /** That token's iat claim, if it limits neither its uses nor its identities. */
+  tokenUnlimitedSince?: number | undefined;
 }
 
 /** The result of ListRevokedOperators. */
