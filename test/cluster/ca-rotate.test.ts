@@ -63,6 +63,8 @@ async function startSite() {
 
   copyTo(...names);
   const [d1, , , m2] = await Promise.all([start('d1'), start('d2'), start('m1', 'd1'), start('m2', 'd2')]);
+  const open = ['identity', 'open', '--yes', '--provisioner', address('m1')];
+  await expect.poll(async () => (await slipway(open, { env: { HOME: root } })).code, patience).toBe(0);
   const step = (): string =>
     JSON.parse(readFileSync(join(site, 'certs/rotations/1/progress.json'), 'utf8')).step;
   return { d1, m2, address, copyTo, start, rotateUntil, step };

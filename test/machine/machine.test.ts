@@ -102,7 +102,7 @@ test('the agent commands work on the node', async () => {
   expect(await node.run('slipway hosts 2>/dev/null || echo $?')).toBe('2');
 });
 
-test('a broken nginx file is rolled back, and slipway why shows the error', async () => {
+test('a broken nginx file is rolled back, and slipway why names the log that has the error', async () => {
   const workingFile = await node.run(`cat ${siteFile}`);
   await setPlan({ location: 'retrun 200 "second";' });
   await reprovision();
@@ -111,7 +111,11 @@ test('a broken nginx file is rolled back, and slipway why shows the error', asyn
   await operator('pause');
 
   const eventually = (read: () => Promise<string>) => expect.poll(read, { timeout: 30_000 });
-  await eventually(() => operator(`why ${identity}`)).toMatch(/unknown\s+directive\s+"retrun"/);
+  // Others cannot read the helper's file, so output that may quote it stays on the node.
+  const log = '/var/lib/slipway-agent/hook-failures.log';
+  await eventually(() => operator(`why ${identity}`)).toContain(log);
+  expect(await operator(`why ${identity}`)).not.toContain('retrun');
+  expect(await node.run(`cat ${log}`)).toContain('unknown directive "retrun"');
   await eventually(() => node.run(`cat ${siteFile}`)).toBe(workingFile);
   await eventually(() => site.run(fetchSite)).toBe('first');
   expect(await countEvents('node-confirmed')).toBe(1);
