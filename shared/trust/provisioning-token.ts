@@ -1,6 +1,7 @@
 // Reads and verifies provisioning tokens, which nodes boot with.
 
 import { createHash } from 'node:crypto';
+import { tryParseJson } from '../json.ts';
 import { matchesNamePattern, namePatternProblem } from '../model/name-pattern.ts';
 import {
   audienceClaim,
@@ -117,6 +118,14 @@ export function identityProblem(
   return `the token is not valid for the identity ${identity}, only for ${identities.slice(0, 3).join(', ')}${more}`;
 }
 
+/** Returns {@link ProvisioningClaims.unlimitedSince}. @param json the `forHelperJson` of a token, as a binding stores it */
+export function unlimitedSinceOf(json: string): number | undefined {
+  const { purpose, sub, iat = 0, extensions } = Object(tryParseJson(json));
+  const limits = ['slipway_max_uses', 'slipway_require_approval', 'slipway_identities'];
+  const hasLimit = (purpose || sub) !== provisioningPurpose || limits.some((name) => extensions?.[name]);
+  return hasLimit ? undefined : Math.floor(iat);
+}
+
 /** @throws TrustError PURPOSE, CLAIM */
 function readClaims(token: DecodedToken): ProvisioningClaims {
   const { claims } = token;
@@ -133,15 +142,13 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
   const maxUses = wholeClaim(claims, 'slipway_max_uses', 1, maxTokenUses);
   const { minSeconds, maxSeconds } = ephemeralLimits;
   const requiresApproval = switchClaim(claims, 'slipway_require_approval');
-  const identities = identitiesClaim(claims);
-  const isLimited = purpose !== provisioningPurpose || maxUses !== undefined || requiresApproval;
+  const forHelperJson = helperClaimsJson(claims);
   return {
     fingerprint: createHash('sha256').update(signedPart(token).data).digest('hex'),
     id: textClaim(claims, 'jti'),
-    identities,
-    isLimited,
-    unlimitedSince:
-      isLimited || identities !== undefined ? undefined : Math.floor(Number(claims.get('iat')) || 0),
+    identities: identitiesClaim(claims),
+    isLimited: purpose !== provisioningPurpose || maxUses !== undefined || requiresApproval,
+    unlimitedSince: unlimitedSinceOf(forHelperJson),
     maxUses,
     requiresApproval,
     isRebindable: switchClaim(claims, 'slipway_rebindable'),
@@ -153,7 +160,7 @@ function readClaims(token: DecodedToken): ProvisioningClaims {
     caKeySha256: hashClaim(claims, 'slipway_ca_key_sha256'),
     expiresAt: timeClaim(claims, 'exp'),
     notBefore: timeClaim(claims, 'nbf'),
-    forHelperJson: helperClaimsJson(claims),
+    forHelperJson,
   };
 }
 

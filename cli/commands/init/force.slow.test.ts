@@ -294,6 +294,7 @@ describe('slipway init --force --production', () => {
 
   test.each([
     ['present', []],
+    ['only in the user data', ['provisioning.jwt']],
     ['lost', ['provisioning.jwt', 'cloud-init.yaml']],
   ])('revokes a token that a renewal has replaced, if the newest is %s', async (_, lost) => {
     const site = await newSite();

@@ -2,9 +2,9 @@
 // conversion leaves a copy of the token in DIR/replaced, so a later run can repeat an offer that was declined.
 
 import { globSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { printable } from '../../../shared/telemetry/printable.ts';
-import { readRevocationList, unlimitedPrefix } from '../../../shared/trust/revoked-tokens.ts';
+import { isRevoked, readRevocationList, unlimitedPrefix } from '../../../shared/trust/revoked-tokens.ts';
 import { CommandError, UsageError } from '../../command-error.ts';
 import { confirm } from '../../confirm.ts';
 import type { Preset } from '../../site/create/preset.ts';
@@ -34,17 +34,14 @@ export async function offerRevocation(
 ): Promise<TokenOffer | undefined> {
   const copies = globSync(`${siteDirectories.replaced}/*/*`, { cwd: site }).map((path) => join(site, path));
   const tokens = unlimitedTokensIn([...removedFiles, ...copies]);
-  const times = tokens.map(({ unlimitedSince }) => unlimitedSince ?? 0);
-  // The newest token is lost, so its time is unknown.
-  if (losesToken && unlimitedTokensIn(removedFiles).length === 0)
-    times.push(Math.floor(terminal.now().getTime() / 1000));
-  if (times.length === 0) return undefined;
+  if (!losesToken && tokens.length === 0) return undefined;
+  const newest = Math.max(0, ...tokens.map(({ unlimitedSince }) => unlimitedSince ?? 0));
   const listed = await readRevocationList(siteFile(site, sitePaths.revokedTokens)).catch(() => undefined);
-  const entries = [
-    `${unlimitedPrefix}${Math.max(...times)}`,
-    ...tokens.map(({ fingerprint }) => `sha256:${fingerprint}`),
-  ].filter((entry) => !listed?.has(entry));
-  if (entries.length === 0) return undefined;
+  if (listed && isRevoked(listed, { fingerprint: '', id: '', unlimitedSince: newest })) return undefined;
+  // User data can have an older token, so only the token's own file shows when the last one was issued.
+  const ownFiles = (losesToken ? removedFiles : copies).filter((path) => basename(path) === sitePaths.token);
+  const until = unlimitedTokensIn(ownFiles).length > 0 ? newest : Math.floor(terminal.now().getTime() / 1000);
+  const entries = [`${unlimitedPrefix}${until}`, ...tokens.map(({ fingerprint }) => `sha256:${fingerprint}`)];
   const question = {
     action: 'revoke the unlimited token',
     site: `of the site in ${printable(site)}`,
@@ -68,7 +65,7 @@ export async function settleOffer(
   // The file needs neither a running provisioner nor the admin role, and both services read it.
   const list = siteFile(site, sitePaths.revokedTokens);
   if (!isAccepted) {
-    const text = `The unlimited token is still valid, and any machine that has it can join. To revoke it, add to ${list}:`;
+    const text = `Each unlimited token that you have not revoked is still valid, and lets any machine join. To revoke them, add to ${list}:`;
     return `\n${prose(text)}\n${entries.map((entry) => `  ${entry}\n`).join('')}`;
   }
   const comment = `${now.toISOString().slice(0, 10)} the unlimited token`;

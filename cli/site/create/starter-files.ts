@@ -48,7 +48,7 @@ export function unlimitedTokensIn(paths: readonly string[]): ProvisioningClaims[
     .filter((path) => [sitePaths.token, sitePaths.userData].some((name) => name === basename(path)))
     .flatMap((path) => ignoreErrors(() => textOf(path).match(/\beyJ[\w.-]+/g)) ?? [])
     .flatMap((text) => ignoreErrors(() => readProvisioningToken(text)) ?? [])
-    .filter(({ isLimited }) => !isLimited);
+    .filter(({ unlimitedSince }) => unlimitedSince !== undefined);
   return [...new Map(tokens.map((token) => [token.fingerprint, token])).values()];
 }
 

@@ -47,6 +47,10 @@ export async function forgetCommand(settings: Directories, notify: (line: string
   const installed = [...journal.created, ...(journal.replaced ?? [])];
   for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
     notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
+  for (const path of installed.filter(
+    (each) => journal.private_paths?.includes(each) && !removed.includes(each),
+  ))
+    notify(`Left ${printable(path)}, because the machine may need it. Check it for secrets.`);
   for (const path of stateEntries(stateDir)) {
     if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
   }

@@ -272,13 +272,18 @@ export class Activation {
     // A dropped file that was left in place still holds its secret.
     const isUntouched = (path: string) =>
       !transaction.changes.some((each) => each.path === path) && lstatIfExists(path) !== undefined;
+    // An activation that was rolled back has listed files that are still the machine's own.
+    const delivered = new Set([...before, ...(this.#journal.replaced ?? [])]);
+    const leftPrivate = this.#journal.private_paths?.filter(
+      (path) => delivered.has(path) && isUntouched(path),
+    );
     this.#managedSteps?.commit(this.#journal.new_managed);
     const journal = {
       ...this.#journal,
       managed: this.#journal.new_managed,
       hook_run: undefined,
       secret_paths: this.#withManifest('secretPaths', this.#journal.secret_paths?.filter(isUntouched)),
-      private_paths: this.#withManifest('privatePaths', this.#journal.private_paths?.filter(isUntouched)),
+      private_paths: this.#withManifest('privatePaths', leftPrivate),
       originals,
       overrides: transaction.overrides && remainingOverrides(transaction.overrides, restored),
       replaced: this.#journal.replaced?.filter((path) => !restored.includes(path)),

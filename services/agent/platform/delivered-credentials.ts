@@ -3,6 +3,7 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import { maxFileBytes } from '../../../shared/files/text-file.ts';
 import type { Journal } from './journal.ts';
@@ -37,7 +38,7 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
   const isCredential = (path: string, pinned: string) =>
     standard.includes(path) ||
     journal.secret_paths?.includes(path) ||
-    (journal.private_paths?.includes(path) && (created.has(path) || originalOf(path) !== undefined)) ||
+    (journal.private_paths?.includes(path) && created.has(path)) ||
     withRegularFile(pinned, (descriptor, { mode, size }) => {
       if (created.has(path) && ((mode & 0o004) === 0 || certificateName.test(basename(path)))) return true;
       return size <= maxFileBytes.tls && readFileSync(descriptor).includes('PRIVATE KEY-----');
@@ -48,9 +49,11 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     const stats = lstatIfExists(path);
     if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
-      if (!isCredential(path, pinned)) return false;
       const original = originalOf(path);
-      if (!original || !restoreOriginal(original, pinned, directories.state_dir)) unlinkSync(pinned);
+      const restore = () =>
+        original !== undefined && restoreOriginal(original, pinned, directories.state_dir);
+      if (!isCredential(path, pinned)) return restore();
+      if (!ignoreErrors(restore)) unlinkSync(pinned);
       return true;
     });
     if (isRemoved) syncDirectory(dirname(path));

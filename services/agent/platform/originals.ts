@@ -17,7 +17,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } 
 import { dirname, join } from 'node:path';
 import { stateDirectory } from '../../../shared/agent/state/layout.ts';
 import type { ManifestFile } from '../../../shared/agent/state/node-state.ts';
-import { errorCode } from '../../../shared/errors.ts';
+import { errorCode, messageOf } from '../../../shared/errors.ts';
 import { withoutGroupAccess } from '../../../shared/files/metadata.ts';
 import {
   assignableOwner,
@@ -128,7 +128,8 @@ export function readOriginal(stateDir: string, path: string): Buffer {
  * the directory.
  *
  * @param pinned the original's path, from `withPinnedParent`
- * @returns false if the file is unchanged, as on a full disk
+ * @returns false if the original has a private key
+ * @throws file system errors, as on a full disk. The file is then unchanged.
  */
 export function restoreOriginal(original: Original, pinned: string, stateDir: string): boolean {
   const temporary = join(dirname(pinned), '.slipway-original.tmp');
@@ -139,9 +140,9 @@ export function restoreOriginal(original: Original, pinned: string, stateDir: st
     withRegularFile(pinned, (current) => createSuccessor(temporary, content, original, current, () => {}));
     renameSync(temporary, pinned);
     return true;
-  } catch {
+  } catch (cause) {
     rmSync(temporary, { force: true });
-    return false;
+    throw new Error(`cannot restore the original of ${original.path}: ${messageOf(cause)}`, { cause });
   }
 }
 

@@ -348,3 +348,23 @@ test.each([
   removeDeliveredCredentials(readJournal(node.stateDir), directories);
   expect(node.tree().sudoers ?? 'deleted').toMatch(expected);
 });
+
+test("a reused disk keeps a helper's private file if its original cannot be restored", async () => {
+  const node = new Machine().own('sudoers', 0o440);
+  await node.apply({ sudoers: { mode: 0o440 } }, fromHelper);
+  // The restore needs this name for a file.
+  mkdirSync(join(node.allowed, '.slipway-original.tmp'));
+  const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
+  expect(() => removeDeliveredCredentials(readJournal(node.stateDir), directories)).toThrow();
+  expect(node.tree().sudoers).toMatch(/new$/);
+});
+
+test("a helper's private file that was rolled back does not stay listed", async () => {
+  const node = new Machine().own('sudoers', 0o440);
+  await node.apply({}, fromHelper);
+  node.hooks = { activate: 'false', rollback: 'true' };
+  expect(await node.apply({ sudoers: { mode: 0o440 } }, fromHelper)).toContain('exited with code 1');
+  node.hooks = {};
+  await node.apply({ other: {} }, fromHelper);
+  expect(readJournal(node.stateDir).private_paths).toBeUndefined();
+});

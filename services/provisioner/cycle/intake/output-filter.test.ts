@@ -17,8 +17,8 @@ const message = `${summary}\nuse planted-value`;
 const withheld = expect.stringMatching(/^hooks.check exited with code 1\nThe output may contain a secret.*$/);
 const awaited = { identity: node.identity, run: { runId } } as NodeRecord;
 
-function failure(secretsMasked = false): NodeEvent {
-  return { type: 'STARTUP', node, activationFailure: { runId, message, secretsMasked } };
+function failure(): NodeEvent {
+  return { type: 'STARTUP', node, activationFailure: { runId, message } };
 }
 
 function setUp(
@@ -64,7 +64,7 @@ test.each([
 ])('%s', async (_title, stored, expected) => {
   const { deliveries } = memoryDeliveries();
   for (const each of stored) await deliveries.store(node.identity, each);
-  const { filter, passed } = setUp((record, id) => deliveries.mayHaveSecrets(record, id));
+  const { filter, passed } = setUp((record, each) => deliveries.mayHaveSecrets(record, each));
   filter.handle(failure());
   await vi.waitFor(() => expect(passed).toEqual([expected]));
 });
@@ -90,19 +90,22 @@ test("keeps the order of a node's events, and does not delay other nodes", async
   await vi.waitFor(() => expect(passed).toEqual(['EXPIRED', withheld, 'SHUTDOWN']));
 });
 
-test('passes on output that the agent has masked at once, without a lookup', () => {
-  const lookUp = vi.fn(async () => true);
-  const { filter, passed } = setUp(lookUp);
-  filter.handle(failure(true));
-  expect(passed).toEqual([message]);
-  expect(lookUp).not.toHaveBeenCalled();
-});
-
-test("removes the output of a new agent's trial, which no agent masks", async () => {
-  const { filter, passed } = setUp(async () => true);
-  const activationFailure = { runId, message, secretsMasked: true, cause: 'AGENT_UPGRADE_FAILED' } as const;
-  filter.handle({ type: 'STARTUP', node, activationFailure });
-  await vi.waitFor(() => expect(passed).toEqual([withheld]));
+test.each([
+  ["keeps it for a profile's secrets", [delivery(runId, true)], undefined, message],
+  ['keeps it if the site has lost the delivery', [], undefined, message],
+  [
+    "removes it if the node may still have a helper's secrets",
+    [{ ...fromHelper, runId: earlierRunId }, delivery(runId, true)],
+    undefined,
+    withheld,
+  ],
+  ["removes that of a new agent's trial", [delivery(runId, true)], 'AGENT_UPGRADE_FAILED' as const, withheld],
+])('if the agent has masked the output, %s', async (_title, stored, cause, expected) => {
+  const { deliveries } = memoryDeliveries();
+  for (const each of stored) await deliveries.store(node.identity, each);
+  const { filter, passed } = setUp((record, each) => deliveries.mayHaveSecrets(record, each));
+  filter.handle({ type: 'STARTUP', node, activationFailure: { runId, message, secretsMasked: true, cause } });
+  await vi.waitFor(() => expect(passed).toEqual([expected]));
 });
 
 test('removes the output during an outage of the store', async () => {

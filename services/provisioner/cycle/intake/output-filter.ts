@@ -1,6 +1,6 @@
 // Removes the hooks' output from a node's failure if it may contain a secret, before anything can log, store or show it.
 //
-// Only the agent masks secrets. If the node may have secrets and its agent has not set `secrets_masked`, only the failure's
+// Only the agent masks secrets. If the node may have a secret that its agent has not masked, only the failure's
 // summary remains. For example, an agent cannot mask a password if it comes from the helper, or if a template
 // inserts only a part of it.
 //
@@ -10,7 +10,7 @@
 import { waitAtMost } from '../../../../shared/async/clock.ts';
 import { withoutOutput } from '../../../../shared/masking/failure-message.ts';
 import type { ActivationFailure } from '../../../../shared/model/activation-failure.ts';
-import type { Identity, RunId } from '../../../../shared/model/identity.ts';
+import type { Identity } from '../../../../shared/model/identity.ts';
 import { failedUpdateOf } from '../../model/failed-update.ts';
 import type { NodeEvent } from '../../model/node-event.ts';
 import { awaitsResult, findRun, type NodeRecord, type RecordOf } from '../../model/node-record.ts';
@@ -20,13 +20,13 @@ import type { Intake } from './intake.ts';
 export interface OutputFilterOptions extends Pick<Runtime, 'clock' | 'log' | 'signal'> {
   readonly intake: Pick<Intake, 'handle'>;
   readonly recordOf: RecordOf;
-  readonly mayHaveSecrets: (record: NodeRecord, runId: RunId) => Promise<boolean>;
+  readonly mayHaveSecrets: (record: NodeRecord, failure: ActivationFailure) => Promise<boolean>;
   readonly owns: (identity: Identity) => boolean;
 }
 
 /**
  * The time for the provisioner to read from the store whether a node may have secrets.
- * @limit agent A failure that the agent has not masked keeps only its summary.
+ * @limit agent A failure keeps only its summary.
  */
 const lookupTimeoutMs = 5_000;
 
@@ -44,13 +44,13 @@ export class OutputFilter {
     const { intake, owns, signal, log } = this.#options;
     const { identity } = event.node;
     const backlog = this.#backlogs.get(identity);
-    if (backlog === undefined && this.#newUnmaskedFailureIn(event) === undefined) {
-      intake.handle(withoutUnmaskedOutput(event), isOutdated);
+    if (backlog === undefined && this.#newFailureIn(event) === undefined) {
+      intake.handle(summarised(event), isOutdated);
       return;
     }
     const passOn = async () => {
       await backlog;
-      const filtered = (await this.#isFreeOfSecrets(event)) ? event : withoutUnmaskedOutput(event);
+      const filtered = (await this.#isFreeOfSecrets(event)) ? event : summarised(event);
       // The node's next owner has its own copy of the event.
       if (!signal.aborted && owns(identity)) intake.handle(filtered, isOutdated);
     };
@@ -63,8 +63,8 @@ export class OutputFilter {
   }
 
   /** A node repeats its failure in every report. A failure that the record already has, or ignores, needs no read. */
-  #newUnmaskedFailureIn(event: NodeEvent): { record: NodeRecord; failure: ActivationFailure } | undefined {
-    const failure = unmaskedFailureIn(event);
+  #newFailureIn(event: NodeEvent): { record: NodeRecord; failure: ActivationFailure } | undefined {
+    const failure = failureWithOutputIn(event);
     const record = failure && this.#options.recordOf(event.node.identity);
     if (failure === undefined || record === undefined) return undefined;
     const run = findRun(record, failure.runId);
@@ -75,15 +75,15 @@ export class OutputFilter {
     return isNew ? { record, failure } : undefined;
   }
 
-  /** Returns true only if the store shows that the node of a new failure has no secrets. Never rejects. */
+  /** Returns true only if the store shows that a new failure can have no unmasked secret. Never rejects. */
   async #isFreeOfSecrets(event: NodeEvent): Promise<boolean> {
     const { mayHaveSecrets, clock, log } = this.#options;
-    const found = this.#newUnmaskedFailureIn(event);
+    const found = this.#newFailureIn(event);
     if (found === undefined) return false;
     const { record, failure } = found;
     let answer: boolean | undefined;
     const lookUp = async () => {
-      answer = await mayHaveSecrets(record, failure.runId);
+      answer = await mayHaveSecrets(record, failure);
     };
     await waitAtMost(clock, lookupTimeoutMs, lookUp());
     if (answer !== undefined) return !answer;
@@ -95,12 +95,10 @@ export class OutputFilter {
   }
 }
 
-/** Returns the event's failure if it has output that the agent has not masked. */
-function unmaskedFailureIn(event: NodeEvent): ActivationFailure | undefined {
+/** Returns the event's failure if it has output. */
+function failureWithOutputIn(event: NodeEvent): ActivationFailure | undefined {
   const failure = failureIn(event);
   if (failure === undefined) return undefined;
-  // The agent masks only its hooks' output, and not that of a new agent's trial.
-  if (failure.secretsMasked && failure.cause !== 'AGENT_UPGRADE_FAILED') return undefined;
   const hasOutput = withoutOutput(failure.message) !== failure.message;
   return hasOutput ? failure : undefined;
 }
@@ -112,10 +110,10 @@ function failureIn(event: NodeEvent): ActivationFailure | undefined {
   return 'activationFailure' in event ? event.activationFailure : undefined;
 }
 
-function withoutUnmaskedOutput(event: NodeEvent): NodeEvent {
-  const failure = unmaskedFailureIn(event);
+function summarised(event: NodeEvent): NodeEvent {
+  const failure = failureWithOutputIn(event);
   if (failure === undefined) return event;
-  const summarised = { ...failure, message: withoutOutput(failure.message) };
-  if (event.type === 'PROVISIONED') return { ...event, updateFailure: summarised };
-  return 'activationFailure' in event ? { ...event, activationFailure: summarised } : event;
+  const summary = { ...failure, message: withoutOutput(failure.message) };
+  if (event.type === 'PROVISIONED') return { ...event, updateFailure: summary };
+  return 'activationFailure' in event ? { ...event, activationFailure: summary } : event;
 }

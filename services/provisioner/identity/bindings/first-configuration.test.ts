@@ -7,6 +7,7 @@ import { silentLogger } from '../../../../shared/telemetry/logger.ts';
 import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.ts';
 import { RevokedTokens } from '../../../../shared/trust/revoked-tokens.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
+import { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
 import { FakeClock } from '../../../../test/support/fakes/fake-clock.ts';
 import { machine, openNodeKeys } from '../../../../test/support/harnesses/node-keys-harness.ts';
 import { nodeRecord } from '../../../../test/support/node-records.ts';
@@ -18,6 +19,7 @@ import { Revocations } from '../../operator/revocations.ts';
 import { MemoryKeyedStore } from '../../state/store/local/memory-keyed-store.ts';
 import { Adoption } from './adoption.ts';
 import { BindingCommands, type BindingCommandsOptions } from './commands.ts';
+import { revocationEffect } from './first-configuration.ts';
 
 const node = machine('n1', 1);
 const { identity, nodeKey } = node;
@@ -309,4 +311,18 @@ describe.each(['the store', 'the file', 'the file by its ID'])('a token that is 
     records.set(identity, nodeRecord('n1', { confirmed, run }));
     expect(await enroller.settle(node)).toBeUndefined();
   });
+});
+
+test('an entry for unlimited tokens stops a machine that has enrolled with one, and no other', async () => {
+  const path = join(temporaryDirectory(), 'revoked');
+  writeFileSync(path, 'unlimited:100\n');
+  const file = await RevokedTokens.open(path, { clock: new FakeClock(), log: silentLogger() });
+  onTestFinished(() => file?.close());
+  const effectOf = (claims: object) => {
+    const json = JSON.stringify({ purpose: 'choria_provisioning', iat: 100, ...claims });
+    const binding = { nodeKey, token: 'ab', claims: json, unconfigured: {} };
+    return revocationEffect(new TokenRevocations(file), binding, undefined).kind;
+  };
+  const claims = [{}, { iat: 101 }, { extensions: { slipway_identities: ['n*'] } }];
+  expect(claims.map(effectOf)).toEqual(['STOPPED', 'NONE', 'NONE']);
 });

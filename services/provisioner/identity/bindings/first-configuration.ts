@@ -11,7 +11,7 @@
 
 import { isDeepStrictEqual } from 'node:util';
 import { ignoreErrors } from '../../../../shared/errors.ts';
-import { readProvisioningToken } from '../../../../shared/trust/provisioning-token.ts';
+import { readProvisioningToken, unlimitedSinceOf } from '../../../../shared/trust/provisioning-token.ts';
 import type { TokenNames } from '../../../../shared/trust/revoked-tokens.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
@@ -81,12 +81,18 @@ export function namesOfToken(token: Secret | undefined): TokenNames | undefined 
   const claims = ignoreErrors(() => readProvisioningToken(token.reveal()));
   if (claims === undefined) return undefined;
   const isListable = claims.id.length <= maxIdLength && /^[!-~]*$/.test(claims.id);
-  return { fingerprint: claims.fingerprint, id: isListable ? claims.id : '' };
+  return {
+    fingerprint: claims.fingerprint,
+    id: isListable ? claims.id : '',
+    unlimitedSince: claims.unlimitedSince,
+  };
 }
 
-function enrollingToken({ token, claims = '{}' }: NewBinding): TokenNames | undefined {
+/** Returns undefined if no token has enrolled the node. */
+export function enrollingToken({ token, claims = '{}' }: NewBinding): TokenNames | undefined {
   if (token === undefined) return undefined;
-  return { fingerprint: token, id: String(ignoreErrors(() => JSON.parse(claims).jti) ?? '') };
+  const id = String(ignoreErrors(() => JSON.parse(claims).jti) ?? '');
+  return { fingerprint: token, id, unlimitedSince: unlimitedSinceOf(claims) };
 }
 
 /** A confirmation alone can be the node's own claim, so the record must also have the run. */

@@ -6,7 +6,6 @@ import { messageOf } from '../../../../shared/errors.ts';
 import { tryParseJson } from '../../../../shared/json.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
 import { type CredentialKind, credentialId } from '../../../../shared/model/installation.ts';
-import { provisioningPurpose } from '../../../../shared/trust/provisioning-token.ts';
 import type { TokenRevocations } from '../../../../shared/trust/token-revocations.ts';
 import type { ProfileSet } from '../../content/profiles/profile-set.ts';
 import { hasAction } from '../../content/profiles/schema.ts';
@@ -16,6 +15,7 @@ import type { Binding } from '../../model/binding.ts';
 import type { Deliveries, Delivery } from '../../model/delivery.ts';
 import type { NodeRecords } from '../../state/records/node-records.ts';
 import type { KeyedStore } from '../../state/store/keyed-store.ts';
+import { enrollingToken } from './first-configuration.ts';
 import { spentUses } from './token-uses.ts';
 
 export interface RemainsSources {
@@ -54,13 +54,8 @@ interface RemainingToken {
 }
 
 const claimsSchema = z.object({
-  purpose: z.string().optional(),
-  iat: z.number().default(0),
   exp: z.number().optional(),
-  jti: z.string().default(''),
-  extensions: z
-    .object({ slipway_max_uses: z.number().nullish(), slipway_identities: z.unknown().optional() })
-    .nullish(),
+  extensions: z.object({ slipway_max_uses: z.number().nullish() }).nullish(),
 });
 
 /** Never rejects, because the retirement has already taken effect. */
@@ -139,13 +134,11 @@ async function remainingToken(
   binding: Binding | undefined,
   { store, tokenRevocations, clock }: RemainsSources,
 ): Promise<RemainingToken | undefined> {
-  const fingerprint = binding?.token;
-  if (fingerprint === undefined || tokenRevocations === undefined) return undefined;
+  const token = binding && enrollingToken(binding);
+  if (token === undefined || tokenRevocations === undefined) return undefined;
+  if (tokenRevocations.find(token) !== undefined) return undefined;
+  const { fingerprint } = token;
   const claims = claimsSchema.safeParse(tryParseJson(binding?.claims ?? '')).data;
-  const isUnlimited = claims?.purpose === provisioningPurpose && !claims.extensions?.slipway_identities;
-  const unlimitedSince = isUnlimited ? claims.iat : undefined;
-  if (tokenRevocations.find({ fingerprint, id: claims?.jti ?? '', unlimitedSince }) !== undefined)
-    return undefined;
   if (claims === undefined) return { fingerprint, termsKnown: false };
   const expiresAt = claims.exp === undefined ? undefined : claims.exp * 1000;
   if (expiresAt !== undefined && expiresAt <= clock.now()) return undefined;

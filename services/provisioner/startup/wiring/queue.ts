@@ -96,7 +96,7 @@ export function createIntake(
     ...runsRuntime,
     intake,
     recordOf: records.get,
-    mayHaveSecrets: (record, runId) => deliveries.mayHaveSecrets(record, runId),
+    mayHaveSecrets: (record, failure) => deliveries.mayHaveSecrets(record, failure),
     owns,
   });
 }

@@ -1,5 +1,6 @@
 // Keeps each node's recent deliveries in the keyed store, and deletes those of nodes whose records were pruned.
 
+import type { ActivationFailure } from '../../../../shared/model/activation-failure.ts';
 import type { Identity, RunId } from '../../../../shared/model/identity.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
 import { collectivesOf } from '../../content/tokens/server-claims.ts';
@@ -131,15 +132,22 @@ export class StoredDeliveries implements Deliveries {
   }
 
   /**
-   * Returns true if a node may have had secrets during a run. If the store has lost that run's delivery or the installed
-   * one, as after a restore, it may have lost a secret too.
+   * Returns true if a node may have had secrets during a failed run that its agent has not masked. If the store has lost
+   * that run's delivery or the installed one, as after a restore, it may have lost a secret too.
    *
    * @throws the store's error
    */
-  async mayHaveSecrets(record: NodeRecord, runId: RunId): Promise<boolean> {
+  async mayHaveSecrets(
+    record: NodeRecord,
+    { runId, secretsMasked, cause }: ActivationFailure,
+  ): Promise<boolean> {
     if (!this.isEnabled) return true;
     const stored = await this.list(record.identity);
-    if (stored.some(mayHoldSecrets)) return true;
+    const withSecrets = stored.filter(mayHoldSecrets);
+    // An agent masks only a profile's secrets, and not in the output of a new agent's trial.
+    if (secretsMasked && cause !== 'AGENT_UPGRADE_FAILED')
+      return withSecrets.some(({ profile }) => profile === '');
+    if (withSecrets.length > 0) return true;
     const match = matchRecord(stored, record);
     const needed = [stored.find((each) => each.runId === runId), ...(match ? [match.installed] : [])];
     return needed.some((each) => each === undefined || !hasKnownFiles(each));

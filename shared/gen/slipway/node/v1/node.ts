@@ -529,7 +529,10 @@ export interface ConfigureRequest_OpaPoliciesEntry {
  * read them, until a later configuration has replaced them.
  */
 export interface SecretUse {
-  /** Paths in ConfigureRequest.files. */
+  /**
+   * Paths in ConfigureRequest.files. Empty for a helper's configuration, in which any file that others cannot read may
+   * contain a secret. The machine may need such a file, so the agent must not delete one that has replaced its own.
+   */
   paths: string[];
   /** True if `configuration_json` or `key_pem` contains a secret. */
   standardFiles: boolean;
