@@ -5,6 +5,7 @@ import type { Installation } from '../../../../shared/model/installation.ts';
 import { inputFor, memoryDeliveries } from '../../../../test/support/plans.ts';
 import { encodeInput } from '../../content/helper/input.ts';
 import { parseReply } from '../../content/helper/reply.ts';
+import { partNames } from '../../model/delivery.ts';
 import { matchDeliveries } from '../../model/delivery-match.ts';
 import { effectsOf, type PlannedUpdate, refusedPaths } from './effects.ts';
 
@@ -84,6 +85,15 @@ test.each<[string, object, object, Partial<Installation>, object]>([
   ],
 ])('predicts the effects of %s', async (_name, before, after, reported, expected) => {
   expect(effectsOf(await planned(before, after, reported))).toMatchObject(expected);
+});
+
+test("predicts that a dropped server token is deleted, and that the node's key stays", async () => {
+  const update = await planned({}, {});
+  const { [partNames.SERVER_TOKEN]: _, ...digests } = update.next.digests;
+  expect(effectsOf({ ...update, next: { ...update.next, digests } })).toMatchObject({
+    deleted: ['server.jwt'],
+    leftInPlace: ['server.seed'],
+  });
 });
 
 test('lists the paths outside the allowed directories and inside the denied ones', async () => {

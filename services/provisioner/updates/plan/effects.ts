@@ -235,11 +235,10 @@ function locator({ input, installation }: PlannedUpdate): (path: string) => stri
   };
 }
 
-function fateOf(
-  target: string,
-  after: ReadonlyMap<string, Entry>,
-  { input, installation }: PlannedUpdate,
-): Fate {
+function fateOf(target: string, after: ReadonlyMap<string, Entry>, update: PlannedUpdate): Fate {
+  const { input, installation } = update;
+  // The node has created this key, and keeps it without a token.
+  if (target === locator(update)(seedFile)) return 'leftInPlace';
   // A directory is removed only if a file takes its place.
   if (target.endsWith('/'))
     return [...after.keys()].some((file) => target.startsWith(`${file}/`)) ? 'deleted' : 'leftInPlace';
