@@ -25,10 +25,13 @@ const columns: readonly Column[] = [
   { title: 'NOTE', optional: true },
 ];
 
+const omitted =
+  'A token that no command has reported to the site appears only if it is revoked in the store, and not in revoked_tokens.\n';
+
 export function addListCommand(token: Command, terminal: Terminal): void {
   const list = token
     .command('list')
-    .description('List the tokens that the site has issued or revoked (needs the admin role)')
+    .description('List the tokens that the site has issued, or revoked in its store (needs the admin role)')
     .option('--json', 'print JSON, with whole fingerprints');
   addConnectionOptions(list, 'provisioner').action(
     async (options: ConnectionOptions & { readonly json?: true }) => {
@@ -40,12 +43,10 @@ export function addListCommand(token: Command, terminal: Terminal): void {
         const type = 'slipway.provisioner.v1.ListTokensResponse';
         await printJson(type, ListTokensResponse, { tokens, nextPageToken: '' }, terminal);
       } else if (tokens.length === 0) {
-        terminal.err(
-          'no tokens to list; those that no command has reported to the site appear only once revoked\n',
-        );
+        terminal.err(`no tokens to list\n${omitted}`);
       } else {
         terminal.out(`${tokenLines(tokens, viewOf(terminal)).join('\n')}\n`);
-        terminal.err('Tokens that no command has reported to the site appear only once they are revoked.\n');
+        terminal.err(omitted);
       }
     },
   );

@@ -37,7 +37,7 @@ type Purpose = (typeof purposes)[number];
 export function addVerifyCommand(token: Command, terminal: Terminal): void {
   const command = token
     .command('verify')
-    .description('Verify a provisioning token or a server token with the checks that the services apply')
+    .description('Verify the signature, the dates and the claims of a provisioning token or a server token')
     .argument('<FILE>', 'token file ("-" for standard input)')
     .requiredOption(
       '--key <KEY>',
@@ -53,6 +53,7 @@ export function addVerifyCommand(token: Command, terminal: Terminal): void {
     .addHelpText(
       'after',
       "\nWith a site or a context, it also checks that site's revocations, or warns that it cannot.\n" +
+        'It does not count the uses of a limited token, which "slipway token list" shows.\n' +
         'Exit codes: 0 valid, 1 invalid, 2 invalid arguments or unreadable input.',
     );
   addConnectionOptions(command, 'provisioner').action(async (file: string, options: Options) => {
