@@ -24,8 +24,8 @@ test(`registers ${nodes} nodes that report at once, also after an outage, and ke
 }, async () => {
   const stack = await prepareStack({
     nodes,
-    // These nodes never answer calls, so the one worker blocks and the other hosts stay queued.
-    provisioner: { workers: 1, identify_timeout: '1d', run_timeout: '1d' },
+    // These nodes have no keys and never answer calls, so the one worker blocks and the other hosts stay queued.
+    provisioner: { node_keys: 'optional', workers: 1, identify_timeout: '1d', run_timeout: '1d' },
   });
   let { pid } = await stack.start('discovery');
   await stack.start('provisioner');
