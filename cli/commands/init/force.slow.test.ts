@@ -308,6 +308,7 @@ describe('slipway init --force --production', () => {
     };
     const tokens = [replaced, await sign('--uses', '1'), await sign('--identity', 'web-*')];
     for (const name of lost) rmSync(site.path(name));
+    appendFileSync(site.path('revoked-tokens.txt'), 'unlimited:1\n');
     await site.force('--production', '--yes');
     const list = await readRevocationList(site.path('revoked-tokens.txt'));
     expect(tokens.map((each) => isRevoked(list, readProvisioningToken(each)))).toEqual([true, false, false]);

@@ -36,11 +36,12 @@ export async function offerRevocation(
   const tokens = unlimitedTokensIn([...removedFiles, ...copies]);
   if (!losesToken && tokens.length === 0) return undefined;
   const newest = Math.max(0, ...tokens.map(({ unlimitedSince }) => unlimitedSince ?? 0));
-  const listed = await readRevocationList(siteFile(site, sitePaths.revokedTokens)).catch(() => undefined);
-  if (listed && isRevoked(listed, { fingerprint: '', id: '', unlimitedSince: newest })) return undefined;
   // User data can have an older token, so only the token's own file shows when the last one was issued.
   const ownFiles = (losesToken ? removedFiles : copies).filter((path) => basename(path) === sitePaths.token);
   const until = unlimitedTokensIn(ownFiles).length > 0 ? newest : Math.floor(terminal.now().getTime() / 1000);
+  const listed = await readRevocationList(siteFile(site, sitePaths.revokedTokens)).catch(() => undefined);
+  const unlimitedSince = losesToken ? until : newest;
+  if (listed && isRevoked(listed, { fingerprint: '', id: '', unlimitedSince })) return undefined;
   const entries = [`${unlimitedPrefix}${until}`, ...tokens.map(({ fingerprint }) => `sha256:${fingerprint}`)];
   const question = {
     action: 'revoke the unlimited token',

@@ -26,7 +26,7 @@ const columns: readonly Column[] = [
 ];
 
 const omitted =
-  'A token that no command has reported to the site appears only if it is revoked in the store, and not in revoked_tokens.\n';
+  'A token that no command has reported to the site appears only if it is revoked in the store. Entries of revoked_tokens do not add it.\n';
 
 export function addListCommand(token: Command, terminal: Terminal): void {
   const list = token

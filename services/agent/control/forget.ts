@@ -36,21 +36,25 @@ export async function forgetCommand(settings: Directories, notify: (line: string
     );
   // A damaged manifest must not keep the keys on the disk. The journal lists the files too.
   const state = await readState(stateDir).catch(() => undefined);
+  const failures: unknown[] = [];
   const removed = removeDeliveredCredentials(
     withInstalled(
       { ...journal, created: journal.created.filter((path) => existsSync(path)) },
       state?.configuration?.files ?? [],
     ),
     directories,
+    (error) => failures.push(error),
   );
+  // The state has the originals, which a repetition needs.
+  if (failures.length > 0) throw failures[0];
   const policy = new WritePolicy(directories);
   const installed = [...journal.created, ...(journal.replaced ?? [])];
-  for (const path of installed.filter((each) => existsSync(each) && !policy.allows(each)))
-    notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
-  for (const path of installed.filter(
-    (each) => journal.private_paths?.includes(each) && !removed.includes(each),
-  ))
-    notify(`Left ${printable(path)}, because the machine may need it. Check it for secrets.`);
+  for (const path of installed.filter((each) => existsSync(each) && !removed.includes(each))) {
+    if (!policy.allows(path))
+      notify(`Left ${printable(path)}, because it is outside the directories that the agent may write.`);
+    else if (journal.private_paths?.includes(path))
+      notify(`Left ${printable(path)}, because the machine may need it. Check it for secrets.`);
+  }
   for (const path of stateEntries(stateDir)) {
     if (basename(path) !== 'agent.sock') rmSync(path, { recursive: statSync(path).isDirectory() });
   }

@@ -3,7 +3,6 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
-import { ignoreErrors } from '../../../shared/errors.ts';
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import { maxFileBytes } from '../../../shared/files/text-file.ts';
 import type { Journal } from './journal.ts';
@@ -21,10 +20,15 @@ const certificateName = /^(?:cert|certificate|csr)\.pem$|-cert\.pub$/;
  * file stays if it has replaced another, because it can be a file such as /etc/sudoers.
  * Paths that the agent may not write stay too: after a copy to other directories, they are the original's.
  *
+ * @param onUnrestored receives the error if a helper's private file stays because its original cannot be restored
  * @returns the removed or restored paths, and those that were already missing: a crash may have interrupted an earlier call
  * @throws file system errors
  */
-export function removeDeliveredCredentials(journal: Journal, directories: Directories): string[] {
+export function removeDeliveredCredentials(
+  journal: Journal,
+  directories: Directories,
+  onUnrestored: (error: unknown) => void,
+): string[] {
   const policy = new WritePolicy(directories);
   const standard = [serverTokenFile, seedFile].map((name) =>
     join(canonicalPath(directories.config_dir), name),
@@ -50,10 +54,14 @@ export function removeDeliveredCredentials(journal: Journal, directories: Direct
     if (stats?.isFile() !== true) return stats === undefined;
     const isRemoved = withPinnedParent(path, (pinned) => {
       const original = originalOf(path);
-      const restore = () =>
-        original !== undefined && restoreOriginal(original, pinned, directories.state_dir);
-      if (!isCredential(path, pinned)) return restore();
-      if (!ignoreErrors(restore)) unlinkSync(pinned);
+      const mustGo = isCredential(path, pinned);
+      try {
+        if (original && restoreOriginal(original, pinned, directories.state_dir)) return true;
+      } catch (error) {
+        if (!mustGo) onUnrestored(error);
+      }
+      if (!mustGo) return false;
+      unlinkSync(pinned);
       return true;
     });
     if (isRemoved) syncDirectory(dirname(path));

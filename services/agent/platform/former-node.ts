@@ -43,7 +43,12 @@ export async function retireFormerNode(journal: JournalAccess, options: FormerNo
 async function removeCredentials(access: JournalAccess, options: FormerNodeOptions): Promise<void> {
   const { directories, services, runner, log } = options;
   const journal = access.read();
-  const paths = removeDeliveredCredentials(journal, directories);
+  const paths = removeDeliveredCredentials(journal, directories, (err) =>
+    log.error(
+      { event: 'original_not_restored', err },
+      "a private file of this disk's former node stays in place",
+    ),
+  );
   removeHookLogs(directories.state_dir);
   const affected = knownServices(journal, services).filter((service) =>
     paths.some((path) => owns(service, path)),

@@ -17,7 +17,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } 
 import { dirname, join } from 'node:path';
 import { stateDirectory } from '../../../shared/agent/state/layout.ts';
 import type { ManifestFile } from '../../../shared/agent/state/node-state.ts';
-import { errorCode, messageOf } from '../../../shared/errors.ts';
+import { errorCode, ignoreErrors, messageOf } from '../../../shared/errors.ts';
 import { withoutGroupAccess } from '../../../shared/files/metadata.ts';
 import {
   assignableOwner,
@@ -141,7 +141,7 @@ export function restoreOriginal(original: Original, pinned: string, stateDir: st
     renameSync(temporary, pinned);
     return true;
   } catch (cause) {
-    rmSync(temporary, { force: true });
+    ignoreErrors(() => rmSync(temporary));
     throw new Error(`cannot restore the original of ${original.path}: ${messageOf(cause)}`, { cause });
   }
 }

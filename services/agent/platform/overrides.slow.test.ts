@@ -345,17 +345,20 @@ test.each([
   ];
   expect(lists).toEqual(isFromHelper ? [undefined, undefined] : [[path], [path]]);
   const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
-  removeDeliveredCredentials(readJournal(node.stateDir), directories);
+  removeDeliveredCredentials(readJournal(node.stateDir), directories, () => expect.unreachable());
   expect(node.tree().sudoers ?? 'deleted').toMatch(expected);
 });
 
 test("a reused disk keeps a helper's private file if its original cannot be restored", async () => {
   const node = new Machine().own('sudoers', 0o440);
-  await node.apply({ sudoers: { mode: 0o440 } }, fromHelper);
+  await node.apply({ sudoers: { mode: 0o440 }, password: { mode: 0o600 } }, fromHelper);
   // The restore needs this name for a file.
   mkdirSync(join(node.allowed, '.slipway-original.tmp'));
   const directories = { config_dir: node.configDir, state_dir: node.stateDir, allowed_paths: [node.allowed] };
-  expect(() => removeDeliveredCredentials(readJournal(node.stateDir), directories)).toThrow();
+  const errors: string[] = [];
+  removeDeliveredCredentials(readJournal(node.stateDir), directories, (error) => errors.push(String(error)));
+  expect(errors).toEqual([expect.stringMatching(/cannot restore the original of .*sudoers/)]);
+  expect(node.tree().password).toBeUndefined();
   expect(node.tree().sudoers).toMatch(/new$/);
 });
 
