@@ -1,7 +1,7 @@
 // Tests the commands that issue or list a site's credentials against a real provisioner, with both kinds of revocation.
 
 import { X509Certificate } from 'node:crypto';
-import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { appendFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { saveRotation } from '../../cli/site/ca/rotation.ts';
@@ -121,6 +121,7 @@ describe.each(['store', 'file'])('with revocations in the %s', (place) => {
     tags: 'extended',
   }, async () => {
     const { site, token, run, read } = await setUp(place);
+    if (place === 'file') rmSync(join(site, 'data'), { recursive: true });
     expect(await run(['certs', 'renew', site], inYears(11))).toMatchObject({
       code: 0,
       err: place === 'store' ? '' : expect.stringContaining('it is missing or empty'),

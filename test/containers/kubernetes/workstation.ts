@@ -65,7 +65,8 @@ export class Workstation {
   /** Creates a site and its namespace. */
   async createSite(values: object, hasHelper = false): Promise<void> {
     const [init = ''] = guide('slipway init').split('\n');
-    await this.run(init, this.home);
+    // Unlike the guide's host, a loopback address would make a trial.
+    await this.run(`${init} --production`, this.home);
     if (hasHelper) {
       this.write('helper.sh', helperScript);
       await this.run('chmod +x helper.sh; echo "helper: $PWD/helper.sh" >>provisioner.yaml');
