@@ -22,7 +22,10 @@ const rolledBack = { confirmation: 'CONFIRMATION_ACTIVATION_FAILED', activation_
 async function setUp() {
   const [site, discovery, nodes] = [new Site(), await startDiscovery(), await startNodes()];
   const node = nodes.add('n1.example.net');
-  const app = await site.start([discovery.address]);
+  // An agent can mask only a profile's secrets.
+  site.write('profiles.yaml', 'profiles: [{ name: web, match: { identity: "*" }, configuration: { a: b } }]');
+  const start = () => site.start([discovery.address], { profiles: 'profiles.yaml' });
+  const app = await start();
   await discovery.watched(1);
   const logged = (name: string) => site.line(({ event }) => event === name);
   discovery.send(sighting(nodes, node));
@@ -37,7 +40,7 @@ async function setUp() {
       node: wireNode({ identity, bootId, address: nodes.addressOf(node), activationFailure }),
     });
   };
-  return { site, discovery, nodes, node, app, logged, rollBack };
+  return { site, discovery, nodes, node, app, start, logged, rollBack };
 }
 
 it('shows the failure, retries on request and resets the count after a confirmation', async () => {
@@ -98,12 +101,12 @@ it.each([
 });
 
 it('learns of a failure from the snapshot after a restart, and does not emit it again after another', async () => {
-  const { site, discovery, node, app, logged, rollBack } = await setUp();
+  const { site, discovery, node, app, start, logged, rollBack } = await setUp();
   await app.stop();
   const startup = rollBack();
   discovery.greet = () => [startup, synced()];
 
-  const second = await site.start([discovery.address]);
+  const second = await start();
   await logged('activation_failed');
   expect(await contractClient(second)('GetHost', { identity: node.identity })).toMatchObject({
     host: { state: 'HOST_STATE_BACKING_OFF' },
