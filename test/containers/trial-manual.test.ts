@@ -47,8 +47,9 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
     const [up = '', fleet = ''] = blocksUnder('README', 'Test with Compose');
     const site = clone.start(up);
     await expect.poll(() => site.output(), patiently).toContain('Next:');
+    // Another service can log a line at any time.
     const summary = linesOf(stripVTControlCharacters(site.output()))
-      .slice(-4)
+      .filter((line) => /^identities\S* +\| /.test(line))
       .map((line) => line.replace(/^.*?\| /, ''));
     expect(summary).toEqual([
       'The trial site is ready: 5 of 5 nodes are confirmed.',

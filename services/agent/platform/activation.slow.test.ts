@@ -55,7 +55,7 @@ describe('a rollback', wait, () => {
   async function configured(harness: LinuxAgentHarness) {
     harness.write('existed', 'old', 0o640);
     await harness.provision({ configurationJson: '{"v":"1"}', files: [harness.file('obsolete', 'first')] });
-    const files = [harness.file('existed', 'new', { mode: 0o600 }), harness.file('sub/dir/created')];
+    const files = [harness.file('existed', 'new', { mode: 0o644 }), harness.file('sub/dir/created')];
     return { before: harness.snapshot(), next: { configurationJson: '{"v":"2"}', files } };
   }
 
