@@ -97,7 +97,7 @@ export class Activation {
       if (step === 'COMMIT') this.#commit(transaction);
       else if (step === 'ROLL_BACK') await this.#rollBack(transaction);
     }
-    this.#adoptOlderOverrides();
+    this.#adoptManifest();
     await retireFormerNode(this.#access, {
       ...this.#options,
       directories: this.#directories,
@@ -128,14 +128,19 @@ export class Activation {
     return this.#journal.run_kind === 'renewal' ? undefined : this.#options.management;
   }
 
-  /** Reads the set attributes from the manifest if the stored journal has no `overrides`. Reprovisioning replaces the manifest. */
-  #adoptOlderOverrides(): void {
+  /** Completes a journal without `overrides` from the manifest, and saves it, because reprovisioning replaces the manifest. */
+  #adoptManifest(): void {
     const { configuration } = this.#store.state;
     if (this.#journal.overrides !== undefined) return;
     if (configuration === undefined || configuration.status === 'COMMITTED') return;
-    this.#journal = { ...this.#journal, overrides: unknownOverrides(configuration) };
+    // The files of a withdrawn configuration may never have been installed.
+    const installed = configuration.status === 'INSTALLED' ? configuration.files : [];
+    this.#journal = {
+      ...withInstalled(this.#journal, installed),
+      overrides: unknownOverrides(configuration),
+    };
     // The agent must also start on a full disk.
-    if (configuration.status === 'WITHDRAWN') ignoreErrors(() => this.#save(this.#journal.transaction));
+    ignoreErrors(() => this.#save(this.#journal.transaction));
   }
 
   async #activate(configuration: CommittedConfiguration | PendingUpdate): Promise<void> {
@@ -197,8 +202,6 @@ export class Activation {
       const policy = new WritePolicy(this.#directories);
       const isRenewal = this.#journal.run_kind === 'renewal';
       const { configuration: current } = this.#store.state;
-      if (current?.status === 'INSTALLED' && this.#journal.transaction === undefined)
-        this.#journal = withInstalled(this.#journal, current.files);
       const declared = (isRenewal ? current : configuration)?.directories;
       const targets = new Targets(policy, this.#journal, declared ?? [], configuration.resetAttributes);
       const restorable = isRenewal ? [] : restorableOriginals(this.#journal, this.#stateDir, targets);
@@ -209,11 +212,7 @@ export class Activation {
       if (transaction.phase === 'PREPARING') {
         const originals =
           configuration.keepOriginals &&
-          saveOriginals(transaction, configuration.files, this.#journal, {
-            stateDir: this.#stateDir,
-            targets,
-            warn: this.#warnOfNoOriginal,
-          });
+          saveOriginals(transaction, configuration.files, this.#journal, this.#stateDir, targets);
         prepareFiles(transaction, configuration, {
           stateDir: this.#stateDir,
           targets,
@@ -245,12 +244,6 @@ export class Activation {
     this.#options.log.warn(
       { event: 'file_metadata_lost', path, why: problem },
       'a file could not keep all its permissions and attributes',
-    );
-
-  readonly #warnOfNoOriginal = (path: string): void =>
-    this.#options.log.warn(
-      { event: 'original_not_kept', path },
-      'an older agent may have written this file, so it has no original, and stays in place if a configuration drops it',
     );
 
   #commit(transaction: Transaction): void {

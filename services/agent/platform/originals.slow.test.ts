@@ -19,6 +19,12 @@ function setUp() {
   return { node, replace, drop, copies, path: join(node.allowed, 'web/conf') };
 }
 
+async function upgradeFromOlderJournal(node: LinuxAgentHarness) {
+  const unlisted = { replaced: undefined, originals: undefined, overrides: undefined };
+  writeJournal(node.stateDir, { ...readJournal(node.stateDir), ...unlisted });
+  await node.boot();
+}
+
 test('keeps a private original, and restores it with its hooks even if the setting is off by then', async () => {
   const { node, replace, drop, copies, path } = setUp();
   await replace('one');
@@ -63,18 +69,22 @@ test.each([true, false])(
   async (isOld) => {
     const { node, replace, drop } = setUp();
     await replace('one', false);
-    if (isOld)
-      writeJournal(node.stateDir, {
-        ...readJournal(node.stateDir),
-        replaced: undefined,
-        originals: undefined,
-      });
+    if (isOld) await upgradeFromOlderJournal(node);
     await replace('two');
     await replace('three');
     await drop();
     expect(node.read('web/conf')).toBe('three');
   },
 );
+
+test('keeps the original of a file that the agent of an older journal did not replace', async () => {
+  const { node, replace, drop } = setUp();
+  await drop();
+  await upgradeFromOlderJournal(node);
+  await replace('one');
+  await drop();
+  expect(node.read('web/conf')).toBe('original');
+});
 
 test('leaves a file in place if its original is damaged', async () => {
   const { node, replace, drop, copies } = setUp();

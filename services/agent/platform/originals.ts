@@ -38,14 +38,14 @@ const maxMiB = 16;
  * Durably copies the files that the transaction replaces for the first time. Call it before any of them is replaced.
  *
  * @param files the configuration's files
- * @param warn receives each file that an older agent may have written, which therefore gets no copy
  * @throws Error if an original cannot be kept, with the cause
  */
 export function saveOriginals(
   { changes }: Transaction,
   files: readonly ManifestFile[],
   journal: Journal,
-  { stateDir, targets, warn }: { stateDir: string; targets: Targets; warn: (path: string) => void },
+  stateDir: string,
+  targets: Targets,
 ): Original[] {
   const { created, replaced = [], originals = [] } = journal;
   const delivered = new Set([...created, ...replaced, ...originals.map(({ path }) => path)]);
@@ -53,10 +53,6 @@ export function saveOriginals(
   const saved: Original[] = [];
   for (const { path, action } of changes) {
     if (action !== 'REPLACE' || delivered.has(path)) continue;
-    if (mayLackReplacedFiles(journal)) {
-      warn(path);
-      continue;
-    }
     const file = readTarget(path, files.find((each) => each.path === path)?.uid, freeBytes, targets);
     if (typeof file === 'string') {
       throw new Error(
@@ -75,11 +71,6 @@ export function saveOriginals(
   if (saved.length > 0)
     for (const each of [directoryOf(stateDir), stateDirectory(stateDir)]) syncDirectory(each);
   return saved;
-}
-
-/** Recognises a journal that was stored before agents listed replaced files. The manifest loses those at reprovisioning. */
-function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, created }: Journal): boolean {
-  return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
 }
 
 /** Returns the content with the attributes that the agent can restore, or the reason why the file cannot be kept. */
