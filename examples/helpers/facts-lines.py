@@ -13,9 +13,6 @@ def decide(request):
     # The inventory is a JSON string, so it needs a second decode.
     facts = json.loads(request["inventory"])["facts"]
 
-    # "*" means that a file in facts_dir, which sets the role, is unusable.
-    if "*" in request.get("missing_facts", []):
-        return {"defer": True, "msg": "the facts are incomplete"}
     if facts.get("retired"):
         return {"shutdown": True, "msg": "this machine is retired"}
     if facts.get("role") == "unassigned":

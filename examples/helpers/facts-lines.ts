@@ -8,7 +8,6 @@ interface Request {
   readonly identity: string;
   /** A JSON string, which needs a second decode. */
   readonly inventory: string;
-  readonly missing_facts?: readonly string[];
 }
 
 interface Facts {
@@ -28,8 +27,6 @@ interface Reply {
 function decide(request: Request): Reply {
   const { facts }: { facts: Facts } = JSON.parse(request.inventory);
 
-  // "*" means that a file in facts_dir, which sets the role, is unusable.
-  if (request.missing_facts?.includes('*')) return { defer: true, msg: 'the facts are incomplete' };
   if (facts.retired) return { shutdown: true, msg: 'this machine is retired' };
   if (facts.role === 'unassigned') {
     return { defer: true, msg: 'waiting for a role', retry_after: '10m' };

@@ -13,8 +13,6 @@ end
 def decide(request)
   facts = request["inventory"]["facts"]
 
-  # "*" means that a file in facts_dir, which sets the role, is unusable.
-  return { "defer" => true, "msg" => "the facts are incomplete" } if request["missing_facts"]&.include?("*")
   return { "shutdown" => true, "msg" => "this machine is retired" } if facts["retired"]
 
   if facts["role"] == "unassigned"

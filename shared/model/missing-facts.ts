@@ -38,8 +38,8 @@ const listableFacts = [allFacts, ...Object.values(factsByMarker).flat()];
 /** Returns the paths of the facts that the collector's output lacks, unless `merged` has them from another source. */
 export function uncollectedFacts(collected: unknown, merged: unknown = collected): string[] {
   return Object.entries(factsByMarker)
-    .flatMap(([marker, paths]) => (factAt(collected, marker) === undefined ? paths : []))
-    .filter((path) => factAt(merged, path) === undefined);
+    .flatMap(([marker, paths]) => (isAbsent(collected, marker) ? paths : []))
+    .filter((path) => isAbsent(merged, path));
 }
 
 /** Returns the paths of a node's missing facts, such as `dmi.vendor`, or {@link allFacts}. */
@@ -66,15 +66,10 @@ export function describeMissingFacts(paths: readonly string[]): string {
   return `the agent could not collect ${paths.map((path) => `facts.${path}`).join(', ')}`;
 }
 
-/** Returns the missing facts that an earlier collection did not miss. */
-export function lostFacts(factsJson: string, earlierJson: string): string[] {
-  const missedEarlier = missingFactsIn(earlierJson);
-  return missingFactsIn(factsJson).filter((path) => !isMissingFact(missedEarlier, path));
-}
-
-/** Returns the facts, with the earlier value of each one that is lost. */
+/** Returns the facts, with the earlier value of each missing one that the earlier collection had. */
 export function withEarlierFacts(factsJson: string, earlierJson: string): string {
-  const lost = lostFacts(factsJson, earlierJson);
+  const missedEarlier = missingFactsIn(earlierJson);
+  const lost = missingFactsIn(factsJson).filter((path) => !isMissingFact(missedEarlier, path));
   if (lost.length === 0) return factsJson;
   if (lost.includes(allFacts)) return earlierJson;
   const facts = parseExactly(factsJson);
@@ -91,6 +86,12 @@ export function defineFact(facts: Record<string, unknown>, path: string, propert
   const parent = second === undefined ? facts : facts[first];
   if (isMap(parent))
     Reflect.defineProperty(parent, second ?? first, { ...property, enumerable: true, configurable: true });
+}
+
+/** A custom fact such as `kernel: Linux` takes the place of the collector's whole map, whose facts are then not absent. */
+function isAbsent(facts: unknown, path: string): boolean {
+  const parent = factAt(facts, path.replace(/\..*/, ''));
+  return parent === undefined || (isMap(parent) && factAt(facts, path) === undefined);
 }
 
 function factAt(facts: unknown, path: string): unknown {

@@ -54,7 +54,6 @@ describe.each([
     });
     expect(await ask(helper, withFacts('{}'))).toMatchObject({ defer: false, shutdown: false });
     expect(await ask(helper, withFacts('{"retired":true}'))).toMatchObject({ shutdown: true });
-    expect(await ask(helper, withFacts('{"missing_facts":["*"]}'))).toMatchObject({ defer: true });
     expect(await ask(helper, withFacts('{"role":"unassigned"}'))).toMatchObject({
       defer: true,
       retryAfterMs: 600_000,

@@ -80,7 +80,7 @@ export interface HelperReply {
   readonly profile?: { readonly name: string; readonly revision: string };
   /** Set if the reply defers the node because nothing can configure it. */
   readonly deferralCause?: 'NO_PROFILE' | 'NO_REVISION' | 'FACTS_MISSING';
-  /** Set with FACTS_MISSING if the missing facts could select a profile that refuses the node. */
+  /** Set with FACTS_MISSING if the missing facts could lead a profile or the helper to refuse the node. */
   readonly mayRefuse?: boolean;
   /** Set if a profile has inserted secrets. The helper's are implicit; see `secretUseOf`. */
   readonly secrets?: SecretUse;

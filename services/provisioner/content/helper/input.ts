@@ -1,6 +1,5 @@
 // Encodes the helper's stdin: one JSON object followed by a newline.
 
-import { missingFactsIn } from '../../../../shared/model/missing-facts.ts';
 import type { HelperInput } from '../../model/helper.ts';
 import type { Inventory } from '../../model/inventory.ts';
 import type { NodeCsr, NodeKey } from '../../model/node-agent.ts';
@@ -23,8 +22,6 @@ export function encodeInput(input: HelperInput, traceparent?: string, { dryRun =
   if (dryRun) members.push(member('dry_run', 'true'));
   if (input.tpm !== undefined) members.push(member('tpm', JSON.stringify(tpmFields(input.tpm))));
   if (input.join !== undefined) members.push(member('join', encodeJoin(input.join)));
-  const missingFacts = missingFactsIn(input.inventory.factsJson);
-  if (missingFacts.length > 0) members.push(member('missing_facts', JSON.stringify(missingFacts)));
   if (traceparent !== undefined) members.push(member('traceparent', JSON.stringify(traceparent)));
   return `{${members.join(',')}}\n`;
 }

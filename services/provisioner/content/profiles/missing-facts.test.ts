@@ -1,7 +1,9 @@
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
+import { systemClock } from '../../../../shared/async/clock.ts';
 import { inputFor } from '../../../../test/support/plans.ts';
 import { loaded, oneProfile, replyFor } from '../../../../test/support/profiles.ts';
-import { encodeInput } from '../helper/input.ts';
+import { parseReply } from '../helper/reply.ts';
+import { ProfileHelper } from './profile-helper.ts';
 
 /** The facts of a collection that ended before the step with `dmi`, as an agent of 0.7.0 sends them. */
 const partial = {
@@ -62,9 +64,24 @@ test.each([
   expect(replyFor(set, { facts: partial })?.defer).toBe(defer);
 });
 
-test("the helper's input lists the missing facts, if there are any", () => {
-  const listed = (facts: object) => JSON.parse(encodeInput(inputFor('n1', facts))).missing_facts;
-  expect(listed({ ...complete, fqdn: undefined })).toEqual(['fqdn']);
-  expect(listed({ missing_facts: ['disks', '__proto__.x', 7] })).toEqual(['disks']);
-  expect(listed(complete)).toBeUndefined();
+test.each([
+  [complete, true],
+  [{ hostname: 'from another agent' }, true],
+  [{ ...complete, kernel: 'Linux', cpu: 2 }, true],
+  [{ ...complete, missing_facts: ['__proto__.x', 7] }, true],
+  [{ ...complete, fqdn: undefined }, false],
+  [{ ...complete, missing_facts: ['*'] }, false],
+  [partial, false],
+])('the helper is called with the facts %j: %s', async (facts, isCalled) => {
+  const { set } = await loaded('profiles: [{ name: other, match: { identity: other }, defer: later }]');
+  for (const profiles of [undefined, { current: set }]) {
+    const ask = vi.fn(async () => parseReply('{}'));
+    const helper = { ask, dryRun: vi.fn() };
+    const source = new ProfileHelper({ profiles, helper, labelsOf: () => ({}), clock: systemClock });
+    const reply = await source.ask(inputFor('n1', facts), new AbortController().signal);
+    expect(ask).toHaveBeenCalledTimes(isCalled ? 1 : 0);
+    expect(reply).toMatchObject(
+      isCalled ? { defer: false } : { defer: true, deferralCause: 'FACTS_MISSING', mayRefuse: true },
+    );
+  }
 });

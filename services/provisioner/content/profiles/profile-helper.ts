@@ -5,6 +5,7 @@ import { TimeSlicer } from '../../../../shared/async/time-slicer.ts';
 import { noRevisionMessage } from '../../../../shared/grpc/obstacle.ts';
 import { isMap } from '../../../../shared/json.ts';
 import { type Identity, parseIdentity } from '../../../../shared/model/identity.ts';
+import { describeMissingFacts, missingFactsIn } from '../../../../shared/model/missing-facts.ts';
 import type { AskOptions, Helper, HelperInput, HelperReply } from '../../model/helper.ts';
 import { ProfileError } from '../../model/profile.ts';
 import type { HelperDryRun, HelperDryRunner } from '../helper/dry-run.ts';
@@ -48,7 +49,7 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   /** @throws ProfileError, in addition to the errors of the helper */
   async ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply> {
     const { helper, profiles } = this.#options;
-    const reply = profiles && (await this.askProfiles(input, signal));
+    const reply = profiles ? await this.askProfiles(input, signal) : deferPartialInput(input, '');
     const fallback = options?.profilesOnly ? undefined : helper;
     return reply ?? fallback?.ask(input, signal, options) ?? this.#unmatched().reply;
   }
@@ -64,8 +65,10 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     labels = this.#options.labelsOf(input.identity),
     reads?: ProfileReads,
   ): Promise<HelperReply | undefined> {
+    const { helper, profiles } = this.#options;
     const evaluation = await this.#evaluate({ ...input, labels }, signal, evaluateProfiles, reads);
-    return (evaluation ?? (this.#options.helper ? undefined : this.#unmatched()))?.reply;
+    if (evaluation !== undefined) return evaluation.reply;
+    return helper ? deferPartialInput(input, profiles?.current.revision ?? '') : this.#unmatched().reply;
   }
 
   async dryRun(input: Buffer, signal: AbortSignal, identity?: Identity): Promise<HelperDryRun> {
@@ -133,6 +136,14 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       labels: this.#options.labelsOf(identity),
     };
   }
+}
+
+/** Returns undefined if no fact is missing. The helper may read any fact, and might have refused the node. */
+function deferPartialInput({ inventory }: HelperInput, revision: string): HelperReply | undefined {
+  const missing = missingFactsIn(inventory.factsJson);
+  if (missing.length === 0) return undefined;
+  const msg = `${describeMissingFacts(missing)}, which the helper may need`;
+  return { ...deferral(revision, 'FACTS_MISSING', msg).reply, mayRefuse: true };
 }
 
 /** Fails like a run, but returns masks for secrets. The supplied key stays, because a dry run checks it and never shows it. */

@@ -17,7 +17,7 @@ import { matchDeliveries } from '../../model/delivery-match.ts';
 import { changesBetween, isUnchanged } from '../../model/update-changes.ts';
 import { decodeEntry, encodeEntry } from './delivery-entry.ts';
 import { readDigestKeyFile } from './digest-key.ts';
-import { lacksAgentCheck, storedFacts } from './stored-input.ts';
+import { lacksAgentCheck, unpackInput } from './stored-input.ts';
 
 const n1 = identity('n1');
 const run = (id: string) => id as RunId;
@@ -287,5 +287,6 @@ test.each([
     await deliveries.describe(run('a'), { identity: n1, inventory: first }, replyOf()),
   );
   await deliveries.storeFacts(n1, { ...inventory, factsJson, factsDigest: 'new' });
-  expect(storedFacts(n1, await find(deliveries, run('a')))).toBe(expected);
+  const stored = await find(deliveries, run('a'));
+  expect(unpackInput(stored?.input ?? '', { identity: n1 })?.inventory.factsJson).toBe(expected);
 });

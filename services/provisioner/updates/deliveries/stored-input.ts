@@ -95,15 +95,10 @@ export function keepingFacts(identity: Identity, delivery: Delivery, stored: rea
   if (stored.length === 0 || stored.some(({ input }) => input === delivery.input)) return delivery;
   const input = unpackInput(delivery.input ?? '', { identity });
   if (input === undefined || missingFactsIn(input.inventory.factsJson).length === 0) return delivery;
-  const earlier = storedFacts(identity, stored.at(-1));
+  const earlier = unpackInput(stored.at(-1)?.input ?? '', { identity })?.inventory.factsJson;
   if (earlier === undefined) return delivery;
   const factsJson = withEarlierFacts(input.inventory.factsJson, earlier);
   return { ...delivery, input: packInput({ ...input, inventory: { ...input.inventory, factsJson } }) };
-}
-
-/** Returns the facts in a delivery's input as JSON, if it has an input. */
-export function storedFacts(identity: Identity, delivery: Delivery | undefined): string | undefined {
-  return unpackInput(delivery?.input ?? '', { identity })?.inventory.factsJson;
 }
 
 /** Returns true if a release before 0.7.0 stored the input, which then does not show whether the node's agent is too old. */

@@ -7,7 +7,6 @@
 // now succeeds. If a CA changes after the plan, the node keeps the certificates that the plan did not list.
 
 import { credentialId, describeCredential, kindOf } from '../../../../shared/model/installation.ts';
-import { describeMissingFacts, lostFacts } from '../../../../shared/model/missing-facts.ts';
 import { shortRevision, withoutSecrets } from '../../../../shared/model/profiles-revision.ts';
 import { whyNotUpdatable } from '../../cycle/run/decision.ts';
 import { inputOf, outcomeOf, required } from '../../cycle/run/run-context.ts';
@@ -23,11 +22,10 @@ import {
   withoutSecret,
 } from '../../model/fingerprint.ts';
 import type { HelperReply } from '../../model/helper.ts';
-import type { Outcome, UpdateFailureReason } from '../../model/outcome.ts';
+import type { UpdateFailureReason } from '../../model/outcome.ts';
 import { profileLoss, removedCertificates } from '../../model/removals.ts';
 import { isUnknownContent, unknownContentFailure } from '../../model/unknown-content.ts';
 import { isUnchanged, keptCertificates } from '../../model/update-changes.ts';
-import { storedFacts } from '../deliveries/stored-input.ts';
 import {
   endUpdate,
   matchInstalled,
@@ -46,8 +44,7 @@ export async function askForUpdate(run: UpdateRun): Promise<UpdateStepResult> {
   if (guarded !== undefined) return guarded;
   const loss = allowRemoval ? undefined : profileLoss(match, record, run.profilesRevision() !== undefined);
   if (run.cancellation.end !== undefined) return { kind: 'ENDED', outcome: run.cancellation.end };
-  const withoutHelper = deferralOfHelper(run, match);
-  const asked = await askHelper(run, loss !== undefined || withoutHelper !== undefined);
+  const asked = await askHelper(run, loss !== undefined);
   if (asked.kind !== 'COMPLETED') return asked;
   const reply = required(run.reply, "the helper's reply");
   if (reply.deferralCause === 'FACTS_MISSING') return asked;
@@ -55,19 +52,9 @@ export async function askForUpdate(run: UpdateRun): Promise<UpdateStepResult> {
     const message = `${loss.message}; correct the profiles, or pass --allow-removal to let the helper configure it`;
     return endUpdate(checkRevision(run, reply) ?? failed(loss.reason, message));
   }
-  if (withoutHelper && reply.deferralCause === 'NO_PROFILE') return { ...asked, outcome: withoutHelper };
   const noted = await noteRefusal(run, asked);
   if (outcomeOf(noted) !== undefined) return noted;
   return await orDeferral(compare(run, match, reply));
-}
-
-/** The helper may read any fact, so it must not replace a configuration if a fact that it had is now missing. */
-function deferralOfHelper(run: UpdateRun, { installed }: DeliveryMatch): Outcome | undefined {
-  const earlier = storedFacts(run.task.node.identity, installed) ?? '';
-  const lost = lostFacts(inputOf(run).inventory.factsJson, earlier);
-  if (lost.length === 0) return undefined;
-  const message = `${describeMissingFacts(lost)}, which the helper may need`;
-  return { kind: 'DEFERRED', cause: 'FACTS_MISSING', message, retryAfterMs: undefined };
 }
 
 /** The node's own answer decides, because its record can predate a restore. @throws the store's error */
