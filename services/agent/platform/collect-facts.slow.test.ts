@@ -28,6 +28,10 @@ test('a name lookup that hangs costs only the fqdn', { timeout: 30_000 }, () => 
   expect(names).not.toContain('fqdn');
 });
 
+test('reports an fqdn that looks like a placeholder', () => {
+  expect(collect('hostname', 'echo computer')).toContainEqual({ fqdn: 'computer' });
+});
+
 test('reports the disks that lsblk lists, without the padding of a model', () => {
   const devices = [
     'NAME="sda" TYPE="disk" SIZE="4000787030016" ROTA="1" SERIAL="Z1" MODEL="Virtual\\x20Disk    "',

@@ -24,10 +24,14 @@ const placeholders =
 
 const lookupTimeoutMs = 3_000;
 
+function isUnknown(value: unknown): boolean {
+  return value === null || (typeof value === 'string' && placeholders.test(value));
+}
+
 async function print(read: () => object | Promise<object>): Promise<void> {
   try {
-    const known = (_name: string, value: unknown) =>
-      value === null || (typeof value === 'string' && placeholders.test(value)) ? undefined : value;
+    // A machine can be named "computer", and its fqdn would otherwise count as missing.
+    const known = (name: string, value: unknown) => (name !== 'fqdn' && isUnknown(value) ? undefined : value);
     writeSync(1, `${JSON.stringify(await read(), known)}\n`);
   } catch {
     // A fact that cannot be read is omitted.
