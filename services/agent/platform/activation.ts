@@ -133,12 +133,13 @@ export class Activation {
     const { configuration } = this.#store.state;
     if (this.#journal.overrides !== undefined) return;
     if (configuration === undefined || configuration.status === 'COMMITTED') return;
+    this.#journal = { ...this.#journal, overrides: unknownOverrides(configuration) };
     // The files of a withdrawn configuration may never have been installed.
-    const installed = configuration.status === 'INSTALLED' ? configuration.files : [];
-    this.#journal = {
-      ...withInstalled(this.#journal, installed),
-      overrides: unknownOverrides(configuration),
-    };
+    if (configuration.status === 'INSTALLED')
+      this.#journal = withInstalled(
+        { ...this.#journal, originals: this.#journal.originals ?? [] },
+        configuration.files,
+      );
     // The agent must also start on a full disk.
     ignoreErrors(() => this.#save(this.#journal.transaction));
   }

@@ -3,6 +3,7 @@
 import { readFileSync, unlinkSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { seedFile, serverTokenFile } from '../../../shared/agent/state/layout.ts';
+import { ignoreErrors } from '../../../shared/errors.ts';
 import { syncDirectory, withPinnedParent, withRegularFile } from '../../../shared/files/safe-fs.ts';
 import { maxFileBytes } from '../../../shared/files/text-file.ts';
 import type { Journal } from './journal.ts';
@@ -73,6 +74,8 @@ export function removeDeliveredCredentials(
 export function withInstalled(journal: Journal, files: readonly { readonly path: string }[]): Journal {
   const created = new Set(journal.created);
   const all = new Set([...(journal.replaced ?? []), ...files.map(({ path }) => path)]);
-  const replaced = [...all].filter((path) => !created.has(path) && lstatIfExists(path)?.isFile());
+  // A path that cannot be inspected stays listed.
+  const isFile = (path: string) => ignoreErrors(() => lstatIfExists(path)?.isFile() === true) ?? true;
+  const replaced = [...all].filter((path) => !created.has(path) && isFile(path));
   return { ...journal, replaced: replaced.length === 0 ? undefined : replaced };
 }

@@ -1,4 +1,4 @@
-import { chmodSync, chownSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { LinuxAgentHarness } from '../../../test/support/harnesses/linux-agent-harness.ts';
@@ -84,6 +84,25 @@ test('keeps the original of a file that the agent of an older journal did not re
   await replace('one');
   await drop();
   expect(node.read('web/conf')).toBe('original');
+});
+
+test('replaces nothing if neither an older journal nor the manifest shows who wrote a file', async () => {
+  const { node, replace } = setUp();
+  await replace('one', false);
+  await node.agent.reprovision(node.newCall());
+  await node.boot();
+  await upgradeFromOlderJournal(node);
+  expect([await replace('two'), node.read('web/conf')]).toEqual([false, 'one']);
+  expect(await node.failure()).toMatch(/older agent.*keep_originals/);
+});
+
+test('starts with an older journal if a delivered path cannot be inspected', async () => {
+  const { node, replace, path } = setUp();
+  await replace('one', false);
+  rmSync(dirname(path), { recursive: true });
+  symlinkSync('web', dirname(path));
+  await upgradeFromOlderJournal(node);
+  expect(readJournal(node.stateDir).replaced).toEqual([path]);
 });
 
 test('leaves a file in place if its original is damaged', async () => {

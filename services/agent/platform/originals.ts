@@ -53,7 +53,9 @@ export function saveOriginals(
   const saved: Original[] = [];
   for (const { path, action } of changes) {
     if (action !== 'REPLACE' || delivered.has(path)) continue;
-    const file = readTarget(path, files.find((each) => each.path === path)?.uid, freeBytes, targets);
+    const file = mayLackReplacedFiles(journal)
+      ? 'an older agent may have written it'
+      : readTarget(path, files.find((each) => each.path === path)?.uid, freeBytes, targets);
     if (typeof file === 'string') {
       throw new Error(
         `the original of ${path} cannot be kept, because ${file}; move the file away, or set keep_originals to false`,
@@ -71,6 +73,11 @@ export function saveOriginals(
   if (saved.length > 0)
     for (const each of [directoryOf(stateDir), stateDirectory(stateDir)]) syncDirectory(each);
   return saved;
+}
+
+/** Recognises a journal that was stored before agents listed replaced files, and that no manifest has completed. */
+function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, created }: Journal): boolean {
+  return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
 }
 
 /** Returns the content with the attributes that the agent can restore, or the reason why the file cannot be kept. */
