@@ -28,7 +28,13 @@ export interface HelperDryRunner {
    * together they occupy at most one slot.
    *
    * @param expectedIdentity the identity in the input, if it has one
+   * @param reportedFacts the facts in the input as JSON, if the node itself has reported them
    * @throws the signal's reason if it is aborted
    */
-  dryRun(input: Buffer, signal: AbortSignal, expectedIdentity?: Identity): Promise<HelperDryRun>;
+  dryRun(
+    input: Buffer,
+    signal: AbortSignal,
+    expectedIdentity?: Identity,
+    reportedFacts?: string,
+  ): Promise<HelperDryRun>;
 }

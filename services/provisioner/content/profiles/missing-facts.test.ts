@@ -83,5 +83,7 @@ test.each([
     expect(reply).toMatchObject(
       isCalled ? { defer: false } : { defer: true, deferralCause: 'FACTS_MISSING', mayRefuse: true },
     );
+    await source.dryRun(Buffer.from('{}'), new AbortController().signal, undefined, JSON.stringify(facts));
+    expect(helper.dryRun).toHaveBeenCalledTimes(isCalled ? 1 : 0);
   }
 });

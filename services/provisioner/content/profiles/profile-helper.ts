@@ -49,7 +49,9 @@ export class ProfileHelper implements Helper, HelperDryRunner {
   /** @throws ProfileError, in addition to the errors of the helper */
   async ask(input: HelperInput, signal: AbortSignal, options?: AskOptions): Promise<HelperReply> {
     const { helper, profiles } = this.#options;
-    const reply = profiles ? await this.askProfiles(input, signal) : deferPartialInput(input, '');
+    const reply = profiles
+      ? await this.askProfiles(input, signal)
+      : this.#incomplete(input.inventory.factsJson)?.reply;
     const fallback = options?.profilesOnly ? undefined : helper;
     return reply ?? fallback?.ask(input, signal, options) ?? this.#unmatched().reply;
   }
@@ -65,19 +67,24 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     labels = this.#options.labelsOf(input.identity),
     reads?: ProfileReads,
   ): Promise<HelperReply | undefined> {
-    const { helper, profiles } = this.#options;
     const evaluation = await this.#evaluate({ ...input, labels }, signal, evaluateProfiles, reads);
     if (evaluation !== undefined) return evaluation.reply;
-    return helper ? deferPartialInput(input, profiles?.current.revision ?? '') : this.#unmatched().reply;
+    return (this.#options.helper ? this.#incomplete(input.inventory.factsJson) : this.#unmatched())?.reply;
   }
 
-  async dryRun(input: Buffer, signal: AbortSignal, identity?: Identity): Promise<HelperDryRun> {
+  async dryRun(
+    input: Buffer,
+    signal: AbortSignal,
+    identity?: Identity,
+    reportedFacts = '',
+  ): Promise<HelperDryRun> {
     const { helper, profiles, clock } = this.#options;
     const startedAt = clock.monotonic();
     let verdict: HelperDryRun['verdict'];
     try {
-      const evaluation =
+      const matched =
         profiles && (await this.#evaluate(this.#readInput(input.toString()), signal, evaluateMasked));
+      const evaluation = matched ?? (helper && this.#incomplete(reportedFacts));
       if (evaluation === undefined && helper !== undefined)
         return await helper.dryRun(input, signal, identity);
       verdict = { kind: 'REPLY', ...(evaluation ?? this.#unmatched()) };
@@ -115,6 +122,15 @@ export class ProfileHelper implements Helper, HelperDryRunner {
     return deferral(revision, 'NO_PROFILE', 'no profile matches this node, and no helper is set');
   }
 
+  /** Returns a deferral if a fact is missing, because the helper may read any fact, and might refuse the node. */
+  #incomplete(factsJson: string): Evaluation | undefined {
+    const missing = missingFactsIn(factsJson);
+    if (missing.length === 0) return undefined;
+    const msg = `${describeMissingFacts(missing)}, which the helper may need`;
+    const { reply, text } = deferral(this.#options.profiles?.current.revision ?? '', 'FACTS_MISSING', msg);
+    return { reply: { ...reply, mayRefuse: true }, text };
+  }
+
   /** Reads a helper's input, which may be handwritten. Without a valid identity, it matches no profile. */
   #readInput(json: string): ProfileInput | undefined {
     const input = readJson(json, 'the input');
@@ -136,14 +152,6 @@ export class ProfileHelper implements Helper, HelperDryRunner {
       labels: this.#options.labelsOf(identity),
     };
   }
-}
-
-/** Returns undefined if no fact is missing. The helper may read any fact, and might have refused the node. */
-function deferPartialInput({ inventory }: HelperInput, revision: string): HelperReply | undefined {
-  const missing = missingFactsIn(inventory.factsJson);
-  if (missing.length === 0) return undefined;
-  const msg = `${describeMissingFacts(missing)}, which the helper may need`;
-  return { ...deferral(revision, 'FACTS_MISSING', msg).reply, mayRefuse: true };
 }
 
 /** Fails like a run, but returns masks for secrets. The supplied key stays, because a dry run checks it and never shows it. */

@@ -80,19 +80,25 @@ export async function dryRun(
   );
 }
 
-/** The node's features are known only if the input comes from its last run. */
+/** The node's features and facts are known only if the input comes from its last run. */
 interface ResolvedInput extends NodeSupport {
   readonly inputJson: string;
+  readonly reportedFacts?: string;
 }
 
 async function dryRunOn(
-  { inputJson, ...supported }: ResolvedInput,
+  { inputJson, reportedFacts, ...supported }: ResolvedInput,
   options: DryRunOptions,
   signal: AbortSignal,
 ): Promise<DryRun> {
   const node = readInput(inputJson);
   const expectedIdentity = parseIdentity(node.identity);
-  const helperRun = await options.helper.dryRun(Buffer.from(inputJson), signal, expectedIdentity);
+  const helperRun = await options.helper.dryRun(
+    Buffer.from(inputJson),
+    signal,
+    expectedIdentity,
+    reportedFacts,
+  );
   // Without features.jwt, the token is not fetched. A refused restart then shows that it leaves provisioning on.
   const hasRefusedRestart =
     expectedIdentity !== undefined && options.hasRefusedRestart?.(expectedIdentity) === true;
@@ -146,6 +152,7 @@ async function inputOf({ inputs, storedInput }: DryRunOptions, identity: Identit
   if (last !== undefined)
     return {
       inputJson: encodeInput(last),
+      reportedFacts: last.inventory.factsJson,
       nodeHasOldAgent: last.nodeHasOldAgent,
       nodeIsManaged: last.nodeIsManaged,
       nodeArchitecture: last.nodeArchitecture,
