@@ -75,7 +75,10 @@ export function saveOriginals(
   return saved;
 }
 
-/** Recognises a journal that was stored before agents listed replaced files, and that no manifest has completed. */
+/**
+ * Recognises a journal that was stored before agents listed replaced files, and that no manifest has completed. An update
+ * or a renewal, which sets `run_kind`, always has a manifest.
+ */
 function mayLackReplacedFiles({ originals, replaced, run_kind, has_activated, created }: Journal): boolean {
   return !originals && !replaced && !run_kind && (has_activated || created.length > 0);
 }
