@@ -18,7 +18,7 @@ async function killAt(site: Site, point: number, activate: string): Promise<stri
   const directory = site.newDirectory(`${point}/node`);
   for (const name of ['a', 'b', 'sub']) writeFileSync(join(directory, name), 'old');
   // An earlier configuration created the file sub, which now becomes a directory.
-  const journal = JSON.stringify({ format: 1, created: [join(directory, 'sub')] });
+  const journal = JSON.stringify({ format: 1, created: [join(directory, 'sub')], originals: [] });
   writeFileSync(join(site.newDirectory(`${point}/state`), 'activation.json'), journal);
   const old = snapshot(directory);
   const settings = {
