@@ -30,3 +30,8 @@ function blocksIn(text: string, language: string): string[] {
   const fenced = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\``, 'gms');
   return [...text.matchAll(fenced)].map(([, code = '']) => code);
 }
+
+/** The commands run without a terminal, so --yes stands for the reader's answer. */
+export function agreeing(commands: string): string {
+  return commands.replace('identity open', 'identity open --yes');
+}

@@ -11,7 +11,7 @@ import { testFolder } from '../support/fakes/fake-terminal.ts';
 import { MovableClock } from '../support/movable-clock.ts';
 import { boot } from './agent.ts';
 import { hasDocker, onFreePorts } from './compose.ts';
-import { block } from './guide.ts';
+import { agreeing, block } from './guide.ts';
 import { canRunRootless, type RootlessUser, rootlessUser } from './rootless-user.ts';
 
 const patiently = { timeout: 120_000, interval: 1_000 };
@@ -39,7 +39,7 @@ test.skipIf(!hasDocker || !canRunRootless)(
     cpSync(join(projectRoot(), 'deploy/compose/slipway'), join(home, 'deploy/compose/slipway'));
 
     const commands = block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost');
-    const output = await run((await onFreePorts(commands, '~/site', '~/.config')).script);
+    const output = await run((await onFreePorts(agreeing(commands), '~/site', '~/.config')).script);
     expect(output).toMatch(/podman compose up -d.*Enrolment is open/s);
     expect(await run('find site ! -user "$USER"')).toBe('');
     const profile = { name: 'web', match: { identity: 'web-*' }, certificate: { directory: 'tls' } };

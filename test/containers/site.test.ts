@@ -16,14 +16,12 @@ import { Container, docker } from '../machine/container.ts';
 import { MovableClock } from '../support/movable-clock.ts';
 import { boot } from './agent.ts';
 import { describeWithCompose, onFreePorts } from './compose.ts';
-import { block } from './guide.ts';
+import { agreeing, block } from './guide.ts';
 
 const patiently = { timeout: 240_000, interval: 1_000 };
 
 const readme = block('README', '--compose');
 const releaseCommand = block('deploy', 'npm run package').trim();
-/** The commands run without a terminal, so --yes stands for the reader's answer. */
-const agreeing = (commands: string) => commands.replace('identity open', 'identity open --yes');
 const readmeOnFreePorts = () => onFreePorts(agreeing(readme), '/srv/site', '/srv/config');
 const name = 'web-2.example.net';
 
