@@ -252,6 +252,13 @@ describe('--pinned-node', () => {
       renameSync(node, `${node}.arm64`);
       writeFileSync(node, `#!/bin/sh\nexec qemu-aarch64 -L ${sysroot} "$0.arm64" "$@"\n`, { mode: 0o755 });
 
+      // The agent starts its collector of facts with that binary too, so a file has to supply them.
+      const factsDir = testFolder();
+      const names = 'hostname machine_id fqdn kernel os cpu memory network dmi virtualization disks'.split(
+        ' ',
+      );
+      writeFileSync(join(factsDir, 'all.yaml'), names.map((each) => `${each}: unknown\n`).join(''));
+
       const site = await Site.start();
       const agent = spawn(
         join(prefix, 'bin/slipway-agent'),
@@ -260,6 +267,7 @@ describe('--pinned-node', () => {
           env: {
             PATH: process.env.PATH,
             SLIPWAY_IDENTITY: 'arm-1',
+            SLIPWAY_FACTS_DIR: factsDir,
             SLIPWAY_DISCOVERY: site.nodes,
             SLIPWAY_LISTEN: '127.0.0.1:0',
           },

@@ -12,15 +12,25 @@ import { missingFactsIn } from '../../../shared/model/missing-facts.ts';
 import { type FactsSettings, readFactsJson } from './facts.ts';
 
 const maxAgeMs = 3_600_000;
+/** No call waits for a collection in the background, so a slow machine can finish it. */
+const backgroundTimeoutMs = 60_000;
 /** The interfaces of a container host change all the time. */
 const collections = { burst: 5, refillMs: 600_000 };
+
+interface Collection {
+  readonly json: string;
+  readonly digest: string;
+  readonly indicators: string;
+  readonly isPartial: boolean;
+  readonly at: number;
+}
 
 export class FactsWatch {
   readonly #settings: FactsSettings;
   readonly #clock: Clock;
   readonly #collect: typeof readFactsJson;
   readonly #limit = new TokenBucket(collections.burst);
-  #last: { readonly digest: string; readonly indicators: string; readonly at: number } | undefined;
+  #last: Collection | undefined;
   #isChecking = false;
 
   constructor(settings: FactsSettings, clock: Clock, collect: typeof readFactsJson = readFactsJson) {
@@ -29,11 +39,18 @@ export class FactsWatch {
     this.#collect = collect;
   }
 
-  /** Collects the facts now, and returns them as JSON. Never rejects. */
+  /**
+   * Collects the facts now, and returns them as JSON. If some are missing, returns a recent complete collection instead, or
+   * else starts one in the background for the next call. Never rejects.
+   */
   async read(warn: (message: string) => void): Promise<string> {
     const indicators = await this.#readIndicators();
     const json = await this.#collect(this.#settings, warn);
+    const isPartial = missingFactsIn(json).length > 0;
+    const recent = this.#recent(indicators);
+    if (isPartial && recent !== undefined) return recent.json;
     this.#remember(json, indicators);
+    if (isPartial) this.digest();
     return json;
   }
 
@@ -52,9 +69,10 @@ export class FactsWatch {
   }
 
   async #check(): Promise<void> {
-    const [indicators, last, now] = [await this.#readIndicators(), this.#last, this.#clock.monotonic()];
-    if (last?.indicators === indicators && now - last.at < maxAgeMs) return;
-    if (!this.#limit.take(collections.refillMs, now)) return;
+    const indicators = await this.#readIndicators();
+    if (this.#recent(indicators) !== undefined) return;
+    if (!this.#limit.take(collections.refillMs, this.#clock.monotonic())) return;
+    const last = this.#last;
     let isComplete = true;
     const json = await this.#collect(
       this.#settings,
@@ -62,15 +80,22 @@ export class FactsWatch {
       () => {
         isComplete = false;
       },
+      backgroundTimeoutMs,
     );
     // A busy machine must not look like one that has lost facts.
-    if (isComplete && this.#last === last) this.#remember(json, indicators);
+    if (isComplete && (this.#last === last || this.#last?.isPartial)) this.#remember(json, indicators);
   }
 
   #remember(json: string, indicators: string): void {
-    // Partial facts count as old, so that a later check collects them again.
-    const at = missingFactsIn(json).length > 0 ? Number.NEGATIVE_INFINITY : this.#clock.monotonic();
-    this.#last = { digest: digestOfFacts(json), indicators, at };
+    const isPartial = missingFactsIn(json).length > 0;
+    this.#last = { json, digest: digestOfFacts(json), indicators, isPartial, at: this.#clock.monotonic() };
+  }
+
+  /** Returns the last collection if it is complete, and the facts are unlikely to have changed since. */
+  #recent(indicators: string): Collection | undefined {
+    const last = this.#last;
+    if (last === undefined || last.isPartial || last.indicators !== indicators) return undefined;
+    return this.#clock.monotonic() - last.at < maxAgeMs ? last : undefined;
   }
 
   /** Returns the state of the facts that are cheap to read and likely to change. */

@@ -25,9 +25,10 @@ export async function readFactsJson(
   settings: FactsSettings,
   warn: (message: string) => void,
   onCollectorFailed: (message: string) => void = warn,
+  timeoutMs: number = collectTimeoutMs,
 ): Promise<string> {
   const command = [process.execPath, modulePath(import.meta.url, './collect-facts')] as const;
-  const facts = await collectFacts(command, collectTimeoutMs, onCollectorFailed);
+  const facts = await collectFacts(command, timeoutMs, onCollectorFailed);
   const collected: unknown = JSON.parse(stringifyFacts(facts));
   facts.set('labels', new Map(Object.entries(settings.labels)));
   if (settings.facts_dir !== undefined) mergeFacts(facts, readCustomFacts(settings.facts_dir, warn));
