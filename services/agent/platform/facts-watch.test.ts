@@ -6,8 +6,8 @@ import { FakeClock } from '../../../test/support/fakes/fake-clock.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { FactsWatch } from './facts-watch.ts';
 
-const partial = '{"missing_facts":["disks"]}';
-const complete = '{"disks":[]}';
+const partial = '{"hostname":"new","missing_facts":["disks"]}';
+const complete = '{"hostname":"new","disks":[]}';
 
 /** Returns the watch of a machine that only finishes a collection in the background, once it has done so. */
 async function slowMachine() {
@@ -19,24 +19,26 @@ async function slowMachine() {
   );
   const read = () => watch.read(() => {});
   expect([await read(), await read(), await read()]).toEqual([partial, partial, partial]);
-  background.resolve(complete);
+  background.resolve('{"hostname":"old","disks":[]}');
   await expect.poll(read).toBe(complete);
   return { watch, read, clock, directory };
 }
 
-test('a slow machine reports complete facts at a later attempt, with their digest', async () => {
+test('a slow machine fills the gaps in its fresh facts at a later attempt, and reports their digest', async () => {
   const { watch, read } = await slowMachine();
   expect([await read(), watch.digest()]).toEqual([complete, digestOfFacts(complete)]);
 });
 
-test('complete facts do not replace partial ones after facts_dir has changed', async () => {
+test('earlier facts fill no gaps after facts_dir has changed', async () => {
   const { read, directory } = await slowMachine();
   writeFileSync(join(directory, 'role.json'), '{}');
   expect(await read()).toBe(partial);
 });
 
-test('complete facts do not replace partial ones after an hour', async () => {
+test('earlier facts fill no gaps after an hour', async () => {
   const { read, clock } = await slowMachine();
-  await clock.advance(3_600_000);
+  await clock.advance(1_800_000);
+  expect(await read()).toBe(complete);
+  await clock.advance(1_800_000);
   expect(await read()).toBe(partial);
 });

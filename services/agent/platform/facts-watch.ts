@@ -8,7 +8,7 @@ import type { Clock } from '../../../shared/async/clock.ts';
 import { TokenBucket } from '../../../shared/async/token-bucket.ts';
 import { ignoreErrors } from '../../../shared/errors.ts';
 import { versionOf } from '../../../shared/files/file-version.ts';
-import { missingFactsIn } from '../../../shared/model/missing-facts.ts';
+import { missingFactsIn, withEarlierFacts } from '../../../shared/model/missing-facts.ts';
 import { type FactsSettings, readFactsJson } from './facts.ts';
 
 const maxAgeMs = 3_600_000;
@@ -22,6 +22,7 @@ interface Collection {
   readonly digest: string;
   readonly indicators: string;
   readonly isPartial: boolean;
+  /** When the oldest of the facts was collected. */
   readonly at: number;
 }
 
@@ -40,17 +41,17 @@ export class FactsWatch {
   }
 
   /**
-   * Collects the facts now, and returns them as JSON. If some are missing, returns a recent complete collection instead, or
-   * else starts one in the background for the next call. Never rejects.
+   * Collects the facts now, and returns them as JSON. Takes the missing ones from a recent complete collection, or else
+   * starts one in the background for the next call. Never rejects.
    */
   async read(warn: (message: string) => void): Promise<string> {
     const indicators = await this.#readIndicators();
-    const json = await this.#collect(this.#settings, warn);
-    const isPartial = missingFactsIn(json).length > 0;
-    const recent = this.#recent(indicators);
-    if (isPartial && recent !== undefined) return recent.json;
-    this.#remember(json, indicators);
-    if (isPartial) this.digest();
+    const collected = await this.#collect(this.#settings, warn);
+    const isPartial = missingFactsIn(collected).length > 0;
+    const earlier = isPartial ? this.#recent(indicators) : undefined;
+    const json = earlier ? withEarlierFacts(collected, earlier.json) : collected;
+    this.#remember(json, indicators, earlier?.at);
+    if (isPartial && earlier === undefined) this.digest();
     return json;
   }
 
@@ -86,9 +87,9 @@ export class FactsWatch {
     if (isComplete && (this.#last === last || this.#last?.isPartial)) this.#remember(json, indicators);
   }
 
-  #remember(json: string, indicators: string): void {
+  #remember(json: string, indicators: string, at = this.#clock.monotonic()): void {
     const isPartial = missingFactsIn(json).length > 0;
-    this.#last = { json, digest: digestOfFacts(json), indicators, isPartial, at: this.#clock.monotonic() };
+    this.#last = { json, digest: digestOfFacts(json), indicators, isPartial, at };
   }
 
   /** Returns the last collection if it is complete, and the facts are unlikely to have changed since. */
