@@ -38,7 +38,10 @@ test.skipIf(!hasDocker || !canRunRootless)(
     await loadImages(user);
     cpSync(join(projectRoot(), 'deploy/compose/slipway'), join(home, 'deploy/compose/slipway'));
 
-    const commands = block('deploy', 'podman compose up').replace('provisioner.example.net', 'localhost');
+    const commands = block('deploy', 'podman compose up').replace(
+      'provisioner.example.net',
+      'localhost --production',
+    );
     const output = await run((await onFreePorts(agreeing(commands), '~/site', '~/.config')).script);
     expect(output).toMatch(/podman compose up -d.*Enrolment is open/s);
     expect(await run('find site ! -user "$USER"')).toBe('');
