@@ -1,11 +1,13 @@
 // Runs the demo with its dashboard.
 
 import { setTimeout as wait } from 'node:timers/promises';
-import { connect } from '../../client/index.ts';
 import { messageOf } from '../../shared/errors.ts';
 import { serveDashboard } from '../ui/serve.ts';
 import type { Stack } from './launch/stack.ts';
-import { type DemoOptions, type DemoUi, hasTour } from './options.ts';
+import { type DemoOptions, type DemoUi, usesProfiles } from './options.ts';
+import { profilesDirectory } from './profiles.ts';
+import { showShellSetup } from './shell-setup.ts';
+import { withClient, withoutSettings } from './site.ts';
 import { runTour } from './tour.ts';
 
 const timeoutMs = 10_000;
@@ -17,7 +19,7 @@ const output = {
 };
 
 /**
- * Starts the stack, and serves the dashboard as an operator until the signal is aborted.
+ * Starts the nodes of a started site, and serves the dashboard as an operator until the signal is aborted.
  *
  * @throws ServiceEndedError if a service fails; CommandError if the port cannot be used
  */
@@ -26,22 +28,19 @@ export async function showDashboard(
   demo: DemoOptions & { readonly ui: DemoUi },
   stop: AbortSignal,
 ): Promise<void> {
-  await stack.start('discovery', { signal: stop });
-  await stack.start('provisioner', { signal: stop });
-  const tour = async (signal: AbortSignal) => {
-    const client = connect({ ...stack.operatorConnection, env: {} });
-    signal.addEventListener('abort', () => client.close());
-    await runTour(stack, demo.nodes, client, (line) => output.out(`${line}\n`), signal).catch(
-      (error: unknown) => {
-        if (!signal.aborted) output.err(`slipway: cannot show the rollout: ${messageOf(error)}\n`);
-      },
-    );
+  const profiles = usesProfiles(demo) ? profilesDirectory(stack.directory) : undefined;
+  const tour = async (signal: AbortSignal): Promise<void> => {
+    try {
+      await withClient(stack, signal, (client) => runTour(stack, client, signal));
+    } catch (error) {
+      if (!signal.aborted) output.err(`slipway: cannot show the demo's changes: ${messageOf(error)}\n`);
+    }
   };
-  await serveStackDashboard(stack, demo.ui, process.env, async () => {
+  await serveStackDashboard(stack, demo.ui, profiles, async () => {
     // The swarm is ready only when its last node has booted, and the point is to watch them arrive.
     if (!stop.aborted) await stack.start('mock-node', { untilReady: false });
     const ending = new AbortController();
-    const touring = hasTour(demo) && !stop.aborted ? tour(ending.signal) : undefined;
+    const touring = profiles !== undefined && !stop.aborted ? tour(ending.signal) : undefined;
     try {
       await watchServices(stack, stop);
     } finally {
@@ -54,12 +53,13 @@ export async function showDashboard(
 /**
  * Serves the dashboard of a started stack as its operator, until the promise from `run` settles.
  *
+ * @param profiles as for {@link showShellSetup}
  * @throws CommandError if the port cannot be used
  */
 export function serveStackDashboard(
   stack: Stack,
   ui: DemoUi,
-  env: NodeJS.ProcessEnv,
+  profiles: string | undefined,
   run: () => Promise<void>,
 ): Promise<void> {
   const options = {
@@ -68,7 +68,10 @@ export function serveStackDashboard(
     timeout: timeoutMs,
     temporaryDirectory: stack.directory,
   };
-  return serveDashboard(options, { ...output, env }, run);
+  return serveDashboard(options, { ...output, env: withoutSettings(process.env) }, async () => {
+    await showShellSetup(stack, profiles);
+    await run();
+  });
 }
 
 /** Resolves when the signal is aborted. @throws ServiceEndedError if a service fails */

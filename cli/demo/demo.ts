@@ -9,8 +9,9 @@ import { ServiceEndedError } from './launch/service-process.ts';
 import { Stack } from './launch/stack.ts';
 import { prepareMixedFleet } from './mixed-fleet.ts';
 import { type DemoOptions, usesProfiles } from './options.ts';
-import { writeProfiles } from './profiles.ts';
+import { profilesDirectory, writeProfiles } from './profiles.ts';
 import { initialProgress, ProgressTracker, readProgress } from './progress.ts';
+import { fleetSettings, preparePublishingSite } from './site.ts';
 import type { DemoResult } from './summary.ts';
 
 /** The demo gives up if progress does not change for this long. */
@@ -20,22 +21,22 @@ const pollIntervalMs = 200;
 /** Returns a configured stack in `directory` that has not been started yet. */
 export async function prepareDemo(options: DemoOptions, directory: string): Promise<Stack> {
   const { nodes, helper, insecure, ui } = options;
-  // Short enough to retry failed nodes soon, and long enough that a large fleet's sightings do not starve its runs.
-  const interval = `${Math.max(5, Math.ceil(nodes / 100))}s`;
+  const swarm = ui === undefined ? [] : await prepareMixedFleet(directory, nodes);
+  if (usesProfiles(options)) {
+    await writeProfiles(profilesDirectory(directory));
+    return await preparePublishingSite({ directory, nodes, swarm });
+  }
+  const { discovery, provisioner } = fleetSettings(nodes);
   return await Stack.prepare({
     directory,
     nodes,
     tls: insecure ? 'insecure' : 'required',
     ...(!insecure && { nodeKeys: true, credentials: { maxUses: nodes } }),
     helper: helper ?? `sh ${quoteWord(`${projectRoot()}/examples/helpers/minimal.sh`)}`,
-    discovery: { interval, max_reports_per_second: Math.max(500, nodes) },
+    discovery,
     // Effectively disables the circuit breaker, so that a failing helper is reported instead of stalling the demo.
-    provisioner: {
-      interval,
-      helper_breaker: 1_000_000,
-      ...(usesProfiles(options) && (await writeProfiles(directory))),
-    },
-    ...(ui && { swarm: await prepareMixedFleet(directory, nodes) }),
+    provisioner: { ...provisioner, helper_breaker: 1_000_000 },
+    swarm,
   });
 }
 

@@ -1,8 +1,10 @@
 // Defines the simulated fleet of the dashboard demo, in which some nodes are unhealthy.
 
-import { writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { countsOf } from '../../services/mock-node/offline/personas.ts';
+import type { Stack } from './launch/stack.ts';
+import { until } from './launch/until.ts';
 
 const personas = { healthy: 80, slow: 13, flapping: 2, dead: 3, lying: 1.5, cloned: 0.5 };
 
@@ -17,8 +19,19 @@ export async function prepareMixedFleet(directory: string, nodes: number): Promi
   ];
 }
 
-/** Returns the path of the file from which the running swarm reloads its faults. */
-export function faultFile(directory: string): string {
+/** Replaces the fault of the running swarm, and waits until the swarm has loaded it. It must differ from the current one. */
+export async function injectFault(stack: Stack, fault: string, signal: AbortSignal): Promise<void> {
+  const reloads = async (): Promise<number> => {
+    const log = await readFile(stack.logFile('mock-node'), 'utf8');
+    return log.match(/"event":"faults_changed"/g)?.length ?? 0;
+  };
+  const before = await reloads();
+  await writeFile(faultFile(stack.directory), `${fault}\n`);
+  const what = `the mock nodes to load the fault ${fault}`;
+  await until(async () => (await reloads()) > before, { what, timeoutMs: 60_000, everyMs: 200, signal });
+}
+
+function faultFile(directory: string): string {
   return join(directory, 'faults.txt');
 }
 

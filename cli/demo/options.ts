@@ -32,11 +32,6 @@ export function usesProfiles({ insecure, helper }: DemoOptions): boolean {
   return !insecure && helper === undefined;
 }
 
-/** Returns true if the demo shows approvals and a rollout. */
-export function hasTour(options: DemoOptions): boolean {
-  return options.ui !== undefined && usesProfiles(options);
-}
-
 interface DemoFlags extends NodeOptions {
   readonly nodes?: number;
   readonly helper?: string;
@@ -56,8 +51,9 @@ confirmed. It then shows one node's steps and what that node received. Uses TLS,
 token with one use for each node, all generated for this demo. Exits with 0 if every node was confirmed, and
 with 1 otherwise. In a checkout, "npm run demo --" takes the same flags.
 
-With --ui, some nodes are unhealthy, and it exits with 0 at Ctrl-C. Without --helper and --insecure, the
-dashboard also shows approvals, profiles and a rollout.
+With --ui, it prints how to run "slipway" against its site. Some nodes are unhealthy, and it exits with 0 at
+Ctrl-C. Without --helper and --insecure, the dashboard also shows approvals, a change that fails and is
+undone, and one that succeeds.
 
 With --profiles, it rehearses your own profiles on managed mock nodes, with placeholders for the secrets, and
 shows what each node received. It runs no hook, contacts no address in the profiles, and writes only to a

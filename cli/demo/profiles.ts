@@ -1,8 +1,15 @@
-// Writes the demo's profiles, and makes the edit that the dashboard demo rolls out.
+// Defines the demo's profiles, and writes the copy that the visitor can edit.
 
+import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { writeAtomically } from '../files/write.ts';
-import { authoritySettings, createAuthorities } from '../site/certs/authorities.ts';
+import type { ProfileFiles } from '../../client/index.ts';
+
+/** Replaces a text in the template of the profile `web`. */
+export interface WebEdit {
+  readonly title: string;
+  readonly from: string;
+  readonly to: string;
+}
 
 /** In the dashboard demo, a node's role depends on the last digit of its number. Otherwise every node is `web`. */
 const profiles = `profiles:
@@ -28,28 +35,40 @@ const profiles = `profiles:
       - *motd
 `;
 
-/** Writes the profiles and their CAs, and returns the provisioner's settings for them. */
-export async function writeProfiles(directory: string): Promise<Record<string, unknown>> {
-  await createAuthorities(directory, new Date());
-  const path = join(directory, 'profiles.yaml');
-  await writeAtomically({ path, text: profiles, isPrivate: false }, true);
-  await writeWebTemplate(directory, 'TLSv1.2 TLSv1.3');
-  return { profiles: path, certificates: authoritySettings(directory) };
-}
-
-/** Changes one file of the profile `web`. */
-export function editWebProfile(directory: string): Promise<void> {
-  return writeWebTemplate(directory, 'TLSv1.3');
-}
-
-async function writeWebTemplate(directory: string, protocols: string): Promise<void> {
-  const text = `server {
+const webTemplate = `server {
   listen 443 ssl;
   server_name {{ identity }};
   ssl_certificate /etc/nginx/tls/cert.pem;
   ssl_certificate_key /etc/nginx/tls/key.pem;
-  ssl_protocols ${protocols};
+  ssl_protocols TLSv1.2 TLSv1.3;
 }
 `;
-  await writeAtomically({ path: join(directory, 'site.conf'), text, isPrivate: false }, true);
+
+export const demoFiles: ProfileFiles = { 'profiles.yaml': profiles, 'site.conf': webTemplate };
+
+/** nginx would reject the misspelt parameter. */
+export const brokenEdit: WebEdit = { title: 'Enable HTTP/2', from: '443 ssl;', to: '443 ssl htpp2;' };
+export const validEdit: WebEdit = { title: 'Require TLS 1.3', from: 'TLSv1.2 TLSv1.3', to: 'TLSv1.3' };
+
+/** Returns the demo's files with the edit. */
+export function editedFiles({ from, to }: WebEdit): ProfileFiles {
+  return { ...demoFiles, 'site.conf': webTemplate.replace(from, to) };
+}
+
+/** Returns the directory of the profiles in the demo's directory. */
+export function profilesDirectory(demoDirectory: string): string {
+  return join(demoDirectory, 'profiles');
+}
+
+/** Writes the demo's files, and creates the directory if it is missing. */
+export async function writeProfiles(directory: string): Promise<void> {
+  await mkdir(directory, { recursive: true });
+  for (const [name, content] of Object.entries(demoFiles)) await writeFile(join(directory, name), content);
+}
+
+/** Makes the edit in the directory, and keeps the visitor's own edits. */
+export async function editWebProfile(directory: string, { from, to }: WebEdit): Promise<void> {
+  const path = join(directory, 'site.conf');
+  const text = await readFile(path, 'utf8');
+  await writeFile(path, text.replace(from, to));
 }

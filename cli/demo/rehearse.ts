@@ -1,9 +1,7 @@
 // Runs `slipway demo --profiles`: provisions managed mock nodes with a site's own profiles, and prints the report.
 
-import { resolve } from 'node:path';
 import { connect } from '../../client/index.ts';
 import { ConfigError } from '../../shared/config-error.ts';
-import { expandHome } from '../../shared/files/home.ts';
 import { readTextStream } from '../../shared/files/text-file.ts';
 import { printable } from '../../shared/telemetry/printable.ts';
 import { UsageError } from '../command-error.ts';
@@ -17,7 +15,8 @@ import { brokenNodeLines } from './rehearsal/broken-profiles.ts';
 import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.ts';
 import { reportLines } from './rehearsal/report.ts';
 import { followNodes, isDeferredByProfile } from './rehearsal/results.ts';
-import { startNodes, startSite, withoutSettings } from './rehearsal/site.ts';
+import { startNodes } from './rehearsal/site.ts';
+import { startSite } from './site.ts';
 
 const callTimeoutMs = 60_000;
 
@@ -27,9 +26,8 @@ const input: Pick<Terminal, 'env' | 'readInput'> = {
 };
 
 /** @returns the rehearsal, or the exit code after printing why it cannot start: 1 if a node's profile is broken, else 2 */
-export async function loadRehearsal(options: RehearsalOptions): Promise<Rehearsal | 1 | 2> {
+export async function loadRehearsal(path: string, options: RehearsalOptions): Promise<Rehearsal | 1 | 2> {
   try {
-    const path = resolve(expandHome(options.profiles));
     const fleet = await readFleet(options, input);
     return await readRehearsal(path, fleet).catch(async (error: unknown) => {
       if (!(error instanceof ConfigError)) throw error;
@@ -47,21 +45,24 @@ export async function loadRehearsal(options: RehearsalOptions): Promise<Rehearsa
 /**
  * Starts the stack and the nodes, and prints the report. With `ui`, it then serves the dashboard until the signal is aborted.
  *
+ * @param path that of the profiles
  * @returns true if every node was confirmed, or was deferred and may be
  * @throws ServiceEndedError, CommandError, SlipwayError
  */
 export async function rehearse(
   stack: Stack,
   rehearsal: Rehearsal,
+  path: string,
   ui: DemoUi | undefined,
   stop: AbortSignal,
 ): Promise<boolean> {
-  const warnings = await startSite(stack, rehearsal, stop);
-  printErrors(warnings.map((warning) => `warning: ${warning}`));
+  const { profilesFile, files } = rehearsal.bundle;
+  const contents = Object.fromEntries(files.map((file) => [file.path, file.content]));
+  await startSite(stack, { files: contents, profilesFile }, stop);
   if (ui === undefined) return await provisionNodes(stack, rehearsal, stop);
   const { serveStackDashboard, watchServices } = await import('./dashboard.ts');
   let succeeded = false;
-  await serveStackDashboard(stack, ui, withoutSettings(process.env), async () => {
+  await serveStackDashboard(stack, ui, path, async () => {
     succeeded = await provisionNodes(stack, rehearsal, stop);
     await watchServices(stack, stop);
   });

@@ -2,16 +2,19 @@
 
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { LmdbLoadError, loadLmdb } from '../../services/provisioner/offline/lmdb.ts';
 import { messageOf } from '../../shared/errors.ts';
+import { expandHome } from '../../shared/files/home.ts';
 import { count } from '../../shared/text.ts';
 import { projectRoot } from '../files/project-root.ts';
 import { followDemo, prepareDemo } from './demo.ts';
 import type { Stack } from './launch/stack.ts';
 import { type DemoCommand, nextStepLines } from './next-steps.ts';
-import type { DemoOptions } from './options.ts';
+import { type DemoOptions, usesProfiles } from './options.ts';
+import { demoFiles } from './profiles.ts';
 import type { RehearsalOptions } from './rehearsal/inputs.ts';
+import { startSite } from './site.ts';
 import { summaryLines } from './summary.ts';
 
 /** The part in which the standard demo and a rehearsal differ. */
@@ -35,11 +38,12 @@ export async function runDemo(options: DemoOptions, command: DemoCommand): Promi
     ? await rehearsalOf(options, options.rehearsal)
     : standardDemo(options, command);
   if (typeof scenario === 'number') return scenario;
+  let stack: Stack | undefined;
+  const stop = stopOnSignals(() => stack?.killAll());
   const directory = mkdtempSync(join(tmpdir(), 'slipway-demo-'));
-  const stack = await scenario.prepare(directory);
-  const stop = stopOnSignals(stack);
   let succeeded = false;
   try {
+    stack = await scenario.prepare(directory);
     printLine(
       `starting discovery, the provisioner and ${scenario.nodes}; logs and state are in ${directory}`,
     );
@@ -48,7 +52,7 @@ export async function runDemo(options: DemoOptions, command: DemoCommand): Promi
   } catch (error) {
     if (!stop.aborted) process.stderr.write(`${messageOf(error)}\n`);
   } finally {
-    await stack.endAll();
+    await stack?.endAll();
   }
   if (succeeded) {
     rmSync(directory, { recursive: true, force: true });
@@ -76,12 +80,11 @@ function standardDemo(options: DemoOptions, command: DemoCommand): Scenario {
     nodes: `${nodes} nodes`,
     prepare: (directory) => prepareDemo(options, directory),
     run: async (stack, stop) => {
+      await startSite(stack, usesProfiles(options) ? { files: demoFiles } : undefined, stop);
       if (ui !== undefined) {
         await (await import('./dashboard.ts')).showDashboard(stack, { ...options, ui }, stop);
         return true;
       }
-      await stack.start('discovery', { signal: stop });
-      await stack.start('provisioner', { signal: stop });
       // Each node syncs its new key to disk, so the last node of a large swarm can take minutes to boot.
       await stack.start('mock-node', { signal: stop, untilReady: false });
       const result = await followDemo(stack, nodes, process.stdout, stop);
@@ -110,20 +113,21 @@ async function showSampleNode(stack: Stack, stop: AbortSignal): Promise<void> {
 async function rehearsalOf({ ui }: DemoOptions, options: RehearsalOptions): Promise<Scenario | 1 | 2> {
   const { loadRehearsal, rehearse } = await import('./rehearse.ts');
   const { prepareSite } = await import('./rehearsal/site.ts');
-  const rehearsal = await loadRehearsal(options);
+  const path = resolve(expandHome(options.profiles));
+  const rehearsal = await loadRehearsal(path, options);
   if (typeof rehearsal === 'number') return rehearsal;
   return {
     nodes: count(rehearsal.nodes.length, 'managed node'),
     prepare: (directory) => prepareSite(rehearsal, directory),
-    run: (stack, stop) => rehearse(stack, rehearsal, ui, stop),
+    run: (stack, stop) => rehearse(stack, rehearsal, path, ui, stop),
   };
 }
 
 /** The first signal stops the services gracefully; the second kills them. */
-function stopOnSignals(stack: Stack): AbortSignal {
+function stopOnSignals(killServices: () => void): AbortSignal {
   const stop = new AbortController();
   const onSignal = () => {
-    if (stop.signal.aborted) stack.killAll();
+    if (stop.signal.aborted) killServices();
     stop.abort();
   };
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, onSignal);

@@ -1,4 +1,5 @@
-// Gives the visitor of the dashboard demo something to do: machines to approve, and a change to roll out.
+// Gives the visitor of the dashboard demo something to do: machines to approve, a failed change with its undo, and a
+// change to finish.
 
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -7,13 +8,15 @@ import { count } from '../../shared/text.ts';
 import type { Stack } from './launch/stack.ts';
 import { mintToken } from './launch/trust.ts';
 import { until } from './launch/until.ts';
-import { faultFile, reliableNodes } from './mixed-fleet.ts';
-import { editWebProfile } from './profiles.ts';
+import { injectFault, reliableNodes } from './mixed-fleet.ts';
+import { brokenEdit, editedFiles, editWebProfile, profilesDirectory, validEdit } from './profiles.ts';
 
 const newMachines = 3;
 /** With the delay below, the rollout of a large fleet takes about a minute. */
 const batches = 20;
 const updateDelay = '2s';
+/** An unhealthy node could stop a rollout. */
+const filter = { match: 'node-*-healthy.*' } as const;
 
 /** Starts machines whose token requires approval: `new-00001.swarm.local` and so on. The stack needs node keys. */
 export async function startNewMachines(stack: Stack): Promise<void> {
@@ -29,42 +32,67 @@ export async function startNewMachines(stack: Stack): Promise<void> {
 }
 
 /**
- * Starts the new machines. When the fleet is confirmed, edits a profile and rolls it out to half of its nodes.
+ * Starts the new machines. When the fleet is confirmed, applies a change that fails, and then one that succeeds.
  *
- * @throws SlipwayError, or AbortError if the signal is aborted
+ * @throws SlipwayError; Error if the first change is not undone; AbortError if the signal is aborted
  */
-export async function runTour(
-  stack: Stack,
-  nodes: number,
-  client: Client,
-  print: (line: string) => void,
-  signal: AbortSignal,
-): Promise<void> {
-  const waitFor = (what: string, isMet: () => Promise<boolean>) =>
-    until(isMet, { what, timeoutMs: Number.POSITIVE_INFINITY, everyMs: 500, signal });
+export async function runTour(stack: Stack, client: Client, signal: AbortSignal): Promise<void> {
   await startNewMachines(stack);
   print(`try this: approve the ${newMachines} machines named new-*, which wait for an operator`);
-  print('a rollout starts when the healthy nodes are confirmed');
+  print('two changes start when the healthy nodes are confirmed');
   // The visitor may have shut down or retired some.
   const settled = { states: ['CONFIRMED', 'SHUT_DOWN'], match: 'node-*' } as const;
-  await waitFor(
-    'a confirmed fleet',
-    async () => (await client.totals(settled)).total >= reliableNodes(nodes),
-  );
+  await until(async () => (await client.totals(settled)).total >= reliableNodes(stack.options.nodes), {
+    what: 'a confirmed fleet',
+    timeoutMs: Number.POSITIVE_INFINITY,
+    everyMs: 500,
+    signal,
+  });
+  if ((await client.changes()).changes.length > 1) {
+    print('the demo leaves out its changes, because they would replace yours');
+    return;
+  }
+  // A mock node does not run nginx, so a fault fails its activation.
+  await injectFault(stack, 'activate:fail:update', signal);
+  try {
+    await applyBrokenEdit(client);
+  } finally {
+    await injectFault(stack, `configure:delay:${updateDelay}`, signal);
+  }
+  await applyValidEdit(stack, client);
+}
 
-  const revisionOf = async () => (await client.status()).profiles?.revision;
-  const before = await revisionOf();
-  await writeFile(faultFile(stack.directory), `configure:delay:${updateDelay}\n`);
-  await editWebProfile(stack.directory);
-  await waitFor('reloaded profiles', async () => (await revisionOf()) !== before);
+async function applyBrokenEdit(client: Client): Promise<void> {
+  const { title } = brokenEdit;
+  const { id } = await client.apply(editedFiles(brokenEdit), { title, filter, undoOnFailure: true });
+  const { result, undoneBy, undoDeclined } = await client.waitForChange(id);
+  if (undoneBy === '')
+    throw new Error(`the change "${title}" was not undone: ${undoDeclined || `its result is ${result}`}`);
+  await client.waitForChange(undoneBy);
+  print(`the change "${title}" failed on its first node, and the site undid it`);
+}
+
+/** Updates half of the nodes, and leaves the others to the visitor. */
+async function applyValidEdit(stack: Stack, client: Client): Promise<void> {
+  const { title } = validEdit;
+  const files = editedFiles(validEdit);
   const changed: string[] = [];
-  for await (const { identity, result } of client.plan({ match: 'node-*' }))
-    if (result === 'CHANGED') changed.push(identity);
-  // An unhealthy node could stop the rollout.
-  const first = changed.filter((name) => name.includes('-healthy.')).slice(0, Math.ceil(changed.length / 2));
-  await client.startRollout('UPDATE', first, { batchSize: Math.ceil(first.length / batches) });
+  for await (const { plan } of client.reviewApply(files))
+    changed.push(...(plan?.nodes ?? []).filter((node) => node.selected).map((node) => node.identity));
+  const healthy = changed.filter((name) => name.includes('-healthy.'));
+  const first = healthy.slice(0, Math.ceil(changed.length / 2));
+  const skipped = healthy.slice(first.length);
+  const batchSize = Math.ceil(first.length / batches);
+  await editWebProfile(profilesDirectory(stack.directory), validEdit);
+  const { id } = await client.apply(files, { title, filter, skipped, batchSize });
   print(
     `edited the profile web, and started a rollout to ${first.length} of its ${count(changed.length, 'node')}`,
   );
   print('try this: follow or stop the rollout, then open the plan and roll out the rest');
+  const { result } = await client.waitForChange(id);
+  print(`the change "${title}" has ended: ${result.toLowerCase()}`);
+}
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
 }

@@ -293,7 +293,7 @@ test('lists a refused node with the cause, and explains it on its page', { tags:
   await expectText(page.getByRole('main')).toMatch(/Node not found .*refused it .*TOKEN_INVALID/);
 });
 
-test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout, and exits with 0 when interrupted', {
+test('slipway demo --ui shows healthy and failing nodes, approvals and changes, and exits with 0 when interrupted', {
   tags: 'extended',
 }, async () => {
   const demo = await startUiProcess(['demo', '--ui', '--no-open', '--nodes', '30']);
@@ -303,6 +303,9 @@ test('slipway demo --ui shows healthy and failing nodes, approvals and a rollout
   await expectText(region(page, 'Needs attention')).toContain('the node is unreachable');
   await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
   await navigate(page, 'Changes');
-  await page.getByRole('link', { name: /^Update of \d+ nodes$/ }).waitFor();
+  const change = (title: string) =>
+    page.getByRole('row').filter({ has: page.getByRole('link', { name: title, exact: true }) });
+  await expectText(change('Enable HTTP/2')).toMatch(/failed.*undone/i);
+  await expectText(change('Require TLS 1.3')).toMatch(/succeeded/i);
   expect(await demo.stop()).toBe(0);
 });

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { parse } from 'csv-parse/sync';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { editWebProfile, writeProfiles } from '../../cli/demo/profiles.ts';
+import { editWebProfile, validEdit, writeProfiles } from '../../cli/demo/profiles.ts';
 import { startNewMachines } from '../../cli/demo/tour.ts';
 import { operate, untilConfirmed } from '../support/e2e/fleet-command.ts';
 import { testFolder } from '../support/fakes/fake-terminal.ts';
@@ -40,9 +40,10 @@ async function startTeamSite(settings: Record<string, unknown> = {}) {
   const folder = testFolder();
   const faults = join(folder, 'faults.txt');
   writeFileSync(faults, '');
+  await writeProfiles(folder);
   const { stack } = await startSite({
     discovery: { interval: '5s' },
-    provisioner: { interval: '5s', ...(await writeProfiles(folder)), ...settings },
+    provisioner: { interval: '5s', profiles: join(folder, 'profiles.yaml'), ...settings },
     swarm: ['--fault-file', faults],
   });
   await stack.start('mock-node');
@@ -151,7 +152,7 @@ test('rolls out a plan, and leads from the overview to a stopped rollout, its no
   await page.getByRole('link', { name: 'Plan changes' }).click();
   await page.getByText('Nothing would change').waitFor();
 
-  await editWebProfile(folder);
+  await editWebProfile(folder, validEdit);
   await button(page, 'Plan again').click();
   await expectText(page.locator('.plan-group')).toMatch(
     /^4 nodes Would change Profile web Changed \S+\/site.conf node/,

@@ -1,5 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
-import { readFileSync, rmSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { describe, expect, onTestFinished, test } from 'vitest';
@@ -43,6 +43,15 @@ function run(command: string, args: readonly string[]): Demo {
 function startDemo(...flags: string[]): Demo {
   const follow = pathToFileURL(builtFile('cli/demo/launch/follow-launcher.js')).href;
   return run(process.execPath, ['--import', follow, builtFile('cli/demo/main.js'), ...flags]);
+}
+
+/** Runs commands in a new shell after the printed setup. The shell has an alias and the settings of another site. */
+async function runInShell(demo: Demo, commands: string): Promise<string> {
+  const [setup] = /^ {2}\. .*/m.exec(demo.output()) ?? [];
+  const ownSettings = 'alias slipway=false; export SLIPWAY_TLS_MODE=insecure SLIPWAY_CONTEXT=production';
+  const shell = run('sh', ['-ec', [ownSettings, setup, commands].join('\n')]);
+  expect(await shell.exited, shell.output()).toBe(0);
+  return shell.output();
 }
 
 function directoryIn(output: string): string | undefined {
@@ -95,7 +104,7 @@ test("exits with 1 and shows the provisioner's error if the helper command is in
   expect(demo.output()).toMatch(/provisioner exited with 2.*helper/s);
 });
 
-test('with --ui, leaves machines to approve and part of a change to roll out', async () => {
+test('with --ui, undoes a failed change, and leaves machines to approve and part of a change to apply', async () => {
   const demo = startDemo('--ui', '--no-open', '--nodes', '3');
   const directory = await untilPrinted(demo, 'started a rollout to 1 of its 2 nodes');
   const certificate = (name: string) => join(directory, 'trust', 'certs', `${name}.pem`);
@@ -113,10 +122,22 @@ test('with --ui, leaves machines to approve and part of a change to roll out', a
   expect((await slipway(['identity', 'approve', 'new-00001.swarm.local'], { env })).code).toBe(0);
   await untilOutput('fleet --match new-00001.* --csv', /\.local,CONFIRMED,.*,web,/);
   await untilOutput('plan --match node-*', /1 would change, 2 unchanged/);
+  await untilPrinted(demo, 'the change "Require TLS 1.3" has ended');
+  const printedCommands = demo.output().match(/^ {2}slipway .*/gm) ?? [];
+  const output = await runInShell(
+    demo,
+    `${printedCommands.join('\n')} --yes\necho a | slipway secret set key`,
+  );
+  expect(output).toMatch(/^node-00001\S+ +well +web@/m);
+  expect(output).toMatch(/^\w+ +Require TLS 1\.3 .* succeeded$/m);
+  expect(output).toMatch(/^\w+ +Enable HTTP\/2 .* failed +undone$/m);
+  expect(output).toContain('1 node: 1 updated');
+  expect(output).toContain('Stored key.');
   expect(readFileSync(join(directory, 'provisioner.log'), 'utf8')).not.toContain('profiles_warning');
   demo.child.kill('SIGINT');
   expect(await demo.exited, demo.output()).toBe(0);
   expect(processesWith(directory)).toEqual([]);
+  expect(existsSync(directory)).toBe(false);
 });
 
 test('exits with 2 and points to the help for an invalid flag', async () => {

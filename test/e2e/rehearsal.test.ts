@@ -1,5 +1,6 @@
 // Tests `slipway demo --profiles` with real processes.
 
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { type AddressInfo, createServer } from 'node:net';
@@ -166,6 +167,14 @@ test(
     expect(workspace.received('web-1.example.net', '/etc/nginx/conf.d/site.conf')).toMatch(/^server \{\n/);
     const [url = ''] = /^http:\S+/m.exec(demo.output) ?? [];
     expect((await fetch(url)).status).toBe(200);
+    workspace.edit('profiles.yaml', (text) => text.replace('database', 'replica'));
+    const printedCommands = demo.output.match(/^ {2}(?:\.|slipway) .*/gm) ?? [];
+    const output = execFileSync('sh', ['-ec', `${printedCommands.join('\n')} --yes`], {
+      encoding: 'utf8',
+      stdio: 'pipe',
+    });
+    expect(output).toContain('Add the first profiles');
+    expect(workspace.received('db-1.example.net', 'role')).toBe('replica\n');
     expect(await demo.stop('SIGINT')).toBe(0);
     expect(readdirSync(workspace.tmp)).toEqual([]);
   },
