@@ -15,7 +15,7 @@ import { brokenNodeLines } from './rehearsal/broken-profiles.ts';
 import { type Rehearsal, type RehearsalOptions, readFleet, readRehearsal } from './rehearsal/inputs.ts';
 import { reportLines } from './rehearsal/report.ts';
 import { followNodes, isDeferredByProfile } from './rehearsal/results.ts';
-import { startNodes } from './rehearsal/site.ts';
+import { firstProfilesOf, startNodes } from './rehearsal/site.ts';
 import { startSite } from './site.ts';
 
 const callTimeoutMs = 60_000;
@@ -56,9 +56,7 @@ export async function rehearse(
   ui: DemoUi | undefined,
   stop: AbortSignal,
 ): Promise<boolean> {
-  const { profilesFile, files } = rehearsal.bundle;
-  const contents = Object.fromEntries(files.map((file) => [file.path, file.content]));
-  await startSite(stack, { files: contents, profilesFile }, stop);
+  await startSite(stack, firstProfilesOf(rehearsal), stop);
   if (ui === undefined) return await provisionNodes(stack, rehearsal, stop);
   const { serveStackDashboard, watchServices } = await import('./dashboard.ts');
   let succeeded = false;

@@ -12,6 +12,15 @@ import { sitePaths } from '../site/file-table.ts';
 import type { StackOptions } from './launch/configuration.ts';
 import { Stack } from './launch/stack.ts';
 
+/** The profiles with which a site starts. */
+export interface FirstProfiles {
+  readonly files: ProfileFiles;
+  /** Default: profiles.yaml. */
+  readonly profilesFile?: string;
+  /** The values to store, by name. */
+  readonly secrets?: ReadonlyMap<string, string>;
+}
+
 const callTimeoutMs = 300_000;
 
 /** Returns the settings of both services that depend on the number of nodes. */
@@ -28,7 +37,8 @@ export async function preparePublishingSite(
   const { directory, nodes } = options;
   const digestKey = join(directory, sitePaths.digestKey);
   await writeFile(digestKey, randomBytes(32).toString('hex'), { mode: 0o600 });
-  await mkdir(secretsDirectory(directory), { mode: 0o700 });
+  const secretsDirectory = join(directory, 'secrets');
+  await mkdir(secretsDirectory, { mode: 0o700 });
   await createAuthorities(directory, new Date());
   const { discovery, provisioner } = fleetSettings(nodes);
   return await Stack.prepare({
@@ -41,17 +51,12 @@ export async function preparePublishingSite(
     provisioner: {
       ...provisioner,
       publish: true,
-      secrets_dir: secretsDirectory(directory),
+      secrets_dir: secretsDirectory,
       digest_key_file: digestKey,
       certificates: authoritySettings(directory),
       ...options.provisioner,
     },
   });
-}
-
-/** Returns the site's `secrets_dir`. */
-export function secretsDirectory(directory: string): string {
-  return join(directory, 'secrets');
 }
 
 /** Variables override the services' settings, so those of a real site could name its secrets, store or webhooks. */
@@ -66,7 +71,7 @@ export function withoutSettings(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
  */
 export async function startSite(
   stack: Stack,
-  profiles: { readonly files: ProfileFiles; readonly profilesFile?: string } | undefined,
+  profiles: FirstProfiles | undefined,
   signal: AbortSignal,
 ): Promise<void> {
   await stack.start('discovery', { signal });
@@ -74,6 +79,7 @@ export async function startSite(
   if (profiles === undefined) return;
   const options: ApplyOptions = { profilesFile: profiles.profilesFile, title: 'Add the first profiles' };
   await withClient(stack, signal, async (client) => {
+    for (const [name, value] of profiles.secrets ?? []) await client.setSecret(name, value);
     const { value: review } = await client.reviewApply(profiles.files, options).next();
     for (const warning of review?.proposal.warnings ?? [])
       process.stderr.write(`warning: ${printable(warning)}\n`);

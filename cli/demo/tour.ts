@@ -52,8 +52,11 @@ export async function runTour(stack: Stack, client: Client, signal: AbortSignal)
     print('the demo leaves out its changes, because they would replace yours');
     return;
   }
-  // A mock node does not run nginx, so a fault fails its activation.
-  await injectFault(stack, 'activate:fail:update', signal);
+  const firstNode = (await changedNodes(client)).find(isHealthy);
+  if (firstNode === undefined) throw new Error('no healthy node has the profile web');
+  // A mock node does not run nginx, so a fault fails its activation. Only one node has the fault, because the undo must
+  // update any late node that has received the broken edit.
+  await injectFault(stack, `${firstNode}/activate:fail:update`, signal);
   try {
     await applyBrokenEdit(client);
   } finally {
@@ -62,29 +65,49 @@ export async function runTour(stack: Stack, client: Client, signal: AbortSignal)
   await applyValidEdit(stack, client);
 }
 
+/** Returns the nodes that an edit of the profile `web` would update. */
+async function changedNodes(client: Client): Promise<string[]> {
+  const changed: string[] = [];
+  for await (const { plan } of client.reviewApply(editedFiles(validEdit)))
+    for (const { identity, selected } of plan?.nodes ?? []) if (selected) changed.push(identity);
+  return changed;
+}
+
+function isHealthy(identity: string): boolean {
+  return identity.includes('-healthy.');
+}
+
 async function applyBrokenEdit(client: Client): Promise<void> {
   const { title } = brokenEdit;
   const { id } = await client.apply(editedFiles(brokenEdit), { title, filter, undoOnFailure: true });
   const { result, undoneBy, undoDeclined } = await client.waitForChange(id);
   if (undoneBy === '')
     throw new Error(`the change "${title}" was not undone: ${undoDeclined || `its result is ${result}`}`);
-  await client.waitForChange(undoneBy);
+  const polling = { what: 'the undo', timeoutMs: Number.POSITIVE_INFINITY, everyMs: 500 };
+  await until(() => hasUpdatedNodes(client, undoneBy), polling);
+  const undo = await client.change(undoneBy);
+  if (undo.result === 'FAILED') throw new Error(`the undo of the change "${title}" has failed`);
   print(`the change "${title}" failed on its first node, and the site undid it`);
+}
+
+/** Ignores the machines that the change awaits, because an unhealthy one can take minutes. */
+async function hasUpdatedNodes(client: Client, id: string): Promise<boolean> {
+  const { active, rollout, machines } = await client.change(id);
+  if (!active) return true;
+  if (rollout === '') return machines !== undefined;
+  return (await client.rollout(rollout)).rollout?.endedAt !== undefined;
 }
 
 /** Updates half of the nodes, and leaves the others to the visitor. */
 async function applyValidEdit(stack: Stack, client: Client): Promise<void> {
   const { title } = validEdit;
-  const files = editedFiles(validEdit);
-  const changed: string[] = [];
-  for await (const { plan } of client.reviewApply(files))
-    changed.push(...(plan?.nodes ?? []).filter((node) => node.selected).map((node) => node.identity));
-  const healthy = changed.filter((name) => name.includes('-healthy.'));
+  const changed = await changedNodes(client);
+  const healthy = changed.filter(isHealthy);
   const first = healthy.slice(0, Math.ceil(changed.length / 2));
   const skipped = healthy.slice(first.length);
   const batchSize = Math.ceil(first.length / batches);
   await editWebProfile(profilesDirectory(stack.directory), validEdit);
-  const { id } = await client.apply(files, { title, filter, skipped, batchSize });
+  const { id } = await client.apply(editedFiles(validEdit), { title, filter, skipped, batchSize });
   print(
     `edited the profile web, and started a rollout to ${first.length} of its ${count(changed.length, 'node')}`,
   );

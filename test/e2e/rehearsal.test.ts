@@ -180,6 +180,14 @@ test(
   },
 );
 
+test('with --ui, lets the printed command replace a placeholder', extended, async () => {
+  const demo = Workspace.ofExampleSite().rehearse(['--ui', '--no-open']);
+  await demo.logged(/^4 of 4 nodes confirmed/);
+  const [setup] = /^ {2}\. .*/m.exec(demo.output) ?? [];
+  const script = `${setup}; echo new | slipway secret set stats_password; slipway update --all --yes`;
+  expect(execFileSync('sh', ['-ec', script], { encoding: 'utf8', stdio: 'pipe' })).toContain('1 updated');
+});
+
 test.each([
   { names: ['held'], flags: [], code: 1, text: 'note: --allow-deferred accepts' },
   {

@@ -3,12 +3,12 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Stack } from '../launch/stack.ts';
-import { preparePublishingSite, secretsDirectory } from '../site.ts';
+import { type FirstProfiles, preparePublishingSite } from '../site.ts';
 import type { Rehearsal } from './inputs.ts';
 
 /** Returns a configured stack in `directory` that has not been started yet. */
-export async function prepareSite({ fleet, set, nodes }: Rehearsal, directory: string): Promise<Stack> {
-  const stack = await preparePublishingSite({
+export function prepareSite({ fleet, nodes }: Rehearsal, directory: string): Promise<Stack> {
+  return preparePublishingSite({
     directory,
     nodes: nodes.length,
     // Like the tokens of `slipway user-data`, the token does not keep a configured node in provisioning mode.
@@ -24,9 +24,15 @@ export async function prepareSite({ fleet, set, nodes }: Rehearsal, directory: s
       confirm_timeout: '1h',
     },
   });
-  for (const name of set.secrets.keys())
-    await writeFile(join(secretsDirectory(directory), name), placeholderOf(name), { mode: 0o600 });
-  return stack;
+}
+
+/** Returns the rehearsed profiles, with a placeholder for each of their secrets. */
+export function firstProfilesOf({ bundle, set }: Rehearsal): FirstProfiles {
+  return {
+    profilesFile: bundle.profilesFile,
+    files: Object.fromEntries(bundle.files.map(({ path, content }) => [path, content])),
+    secrets: new Map(set.secrets.keys().map((name) => [name, placeholderOf(name)])),
+  };
 }
 
 /** Returns the text that stands for a secret. It is also valid base64, for files with that encoding. */
