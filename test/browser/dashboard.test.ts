@@ -304,7 +304,7 @@ test('slipway demo --ui shows healthy and failing nodes, approvals and changes, 
   await expectText(region(page, 'Needs attention')).toContain('3 machines waiting for approval');
   await navigate(page, 'Changes');
   const change = (title: string) =>
-    page.getByRole('row').filter({ has: page.getByRole('link', { name: title, exact: true }) });
+    page.getByRole('listitem').filter({ has: page.getByRole('link', { name: title, exact: true }) });
   await expectText(change('Enable HTTP/2')).toMatch(/failed.*undone/i);
   await expectText(change('Require TLS 1.3')).toMatch(/succeeded/i);
   expect(await demo.stop()).toBe(0);
