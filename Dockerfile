@@ -1,4 +1,5 @@
-# Builds four targets: discovery, provisioner, mock-node and cli. They share a base, so each has the slipway command.
+# Builds the targets discovery, provisioner, mock-node and cli, and trial for docker-compose.yml. They share a base, so
+# each has the slipway command.
 #
 #   docker build --target provisioner -t slipway-provisioner .
 #
@@ -47,8 +48,22 @@ USER root
 # "slipway profiles diff" reads git revisions, and a pipeline fetches them over HTTPS.
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates git && \
     apt-get clean && rm -rf /var/lib/apt/lists/*
-# Mount points for the volumes in docker-compose.yml.
-RUN install -d -o node -g node -m 700 /trust/authority /trust/discovery /trust/provisioner /trust/nodes /trust/dashboard \
-    /trust/reset
 USER node
 ENTRYPOINT ["slipway"]
+
+FROM dependencies AS client
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY . .
+COPY --from=build /slipway/dist dist
+RUN npm exec -- node packaging/client/main.ts --out /client
+
+FROM cli AS trial
+USER root
+RUN apt-get update && apt-get install --yes --no-install-recommends curl jq && \
+    apt-get clean && rm -rf /var/lib/apt/lists/*
+COPY --from=client /client /trial/client
+COPY deploy/compose/trial /usr/local/sbin
+# New volumes inherit the owners of their mount points. The profiles can be a checkout of any owner.
+RUN install -d -o node -g node /etc/slipway/discovery /etc/slipway/provisioner /trial/dashboard /trial/nodes /trial/failures && \
+    chmod 755 /usr/local/sbin/* && git config --system safe.directory '*'
+USER node

@@ -26,7 +26,7 @@ test.each([
   [`${service} https://a.example/?a`, 'a query'],
   [`${service} https://a.example/#/nodes`, 'a fragment'],
   [`${service} http://0.0.0.0:7450`, 'wildcard'],
-  [`${service} http://127.0.0.1:0`, 'port 0'],
+  [`${service} https://a.example:0`, 'port 0'],
   [`${service} https://a.example/a;b`, 'only letters'],
   [`${service} https://a.example//a`, 'only letters'],
   [`${service} https://a.example/api`, 'under /api/'],

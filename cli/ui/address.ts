@@ -91,8 +91,9 @@ function parsePublicUrl(text: string): URL {
   const url = new URL(text);
   if (url.href !== url.origin + url.pathname)
     throw invalid('must not have a user name, a password, a query or a fragment');
-  if (url.port === '0' || parseIp(withoutBrackets(url.hostname))?.range() === 'unspecified')
-    throw invalid('must be the address that browsers open, not a wildcard address or port 0');
+  if (parseIp(withoutBrackets(url.hostname))?.range() === 'unspecified')
+    throw invalid('must be the address that browsers open, not a wildcard address');
+  if (url.port === '0' && !isLoopbackUrl(url)) throw invalid('may have port 0 only on loopback');
   if (url.protocol === 'http:' && !isLoopbackUrl(url))
     throw invalid('must be HTTPS or on loopback, because the token would cross the network unencrypted');
   if (!url.pathname.endsWith('/')) url.pathname += '/';

@@ -1,24 +1,21 @@
-# Runs PostgreSQL, two discovery instances, three provisioners and 50 mock nodes:
+# The trial site of docker-compose.yml as a cluster: PostgreSQL, two discovery instances, three provisioners and 50 mock
+# nodes. See docs/guides/run-a-cluster.md.
 #
-#   docker compose -f deploy/compose/cluster.yml up --build
-#   docker compose -f deploy/compose/cluster.yml run --rm slipway cluster
-#
-# All gRPC traffic uses TLS, with development credentials that are generated on first start. PostgreSQL has no
-# published port and no TLS, so its URL has sslmode=disable.
-# This is a trial. POSTGRES_PASSWORD (letters and digits) sets the database's password at the first start.
-# See docs/guides/run-a-cluster.md.
+# PostgreSQL has no published port and no TLS. POSTGRES_PASSWORD (letters and digits) sets its password at the first start.
 
-x-hardened: &hardened
+x-container: &container
+  image: slipway-trial:${COMPOSE_PROJECT_NAME:-latest}
+  pull_policy: never
   init: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
 
 x-service: &service
-  <<: *hardened
+  <<: *container
   depends_on: &after-certs
     certs:
       condition: service_completed_successfully
-  # Longer than SLIPWAY_SHUTDOWN_GRACE, so that a provisioner can hand over its partitions.
+  # Longer than shutdown_grace, so that a provisioner can hand over its partitions.
   stop_grace_period: 30s
   restart: unless-stopped
   ulimits:
@@ -26,24 +23,30 @@ x-service: &service
       soft: 16384
       hard: 16384
 
-x-settings: &settings
-  SLIPWAY_SITE: compose
-  SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
-  SLIPWAY_JWT_VERIFY_CERT: /etc/slipway/trust/site.public
-  SLIPWAY_SHUTDOWN_GRACE: 20s
+x-admin: &admin
+  <<: *container
+  user: root
+  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
+  environment:
+    SLIPWAY_PROVISIONER: provisioner:7420
+    SLIPWAY_TLS_CA: /etc/slipway/public/ca.pem
+    SLIPWAY_TLS_CERT: /etc/slipway/public/operator.pem
+    SLIPWAY_TLS_KEY: /etc/slipway/certs/operator-key.pem
+  working_dir: /profiles
+  volumes:
+    - authority:/etc/slipway
+    - public:/etc/slipway/public
+    - discovery-trust:/etc/slipway/discovery
+    - provisioner-trust:/etc/slipway/provisioner
+    - nodes-trust:/trial/nodes
+    - ./profiles:/profiles:ro,z
 
 x-discovery: &discovery
   <<: *service
-  image: slipway-discovery
-  build:
-    context: ../..
-    target: discovery
-  environment:
-    <<: *settings
-    SLIPWAY_TLS_CERT: /etc/slipway/trust/discovery.pem
-    SLIPWAY_TLS_KEY: /etc/slipway/trust/discovery-key.pem
+  command: [discovery, --config=/etc/slipway/discovery/discovery.yaml]
   volumes:
-    - discovery-trust:/etc/slipway/trust:ro
+    - public:/etc/slipway/public:ro
+    - discovery-trust:/etc/slipway/discovery:ro
   networks:
     default:
       # The name resolves to both instances. Each node reports to one, and each provisioner watches both.
@@ -51,53 +54,41 @@ x-discovery: &discovery
 
 x-provisioner: &provisioner
   <<: *service
-  image: slipway-provisioner
-  build:
-    context: ../..
-    target: provisioner
   depends_on:
     <<: *after-certs
     postgres:
       condition: service_healthy
+  command: [provisioner, --config=/etc/slipway/provisioner/provisioner.yaml]
   environment:
-    <<: *settings
-    SLIPWAY_TLS_CERT: /etc/slipway/trust/provisioner.pem
-    SLIPWAY_TLS_KEY: /etc/slipway/trust/provisioner-key.pem
-    SLIPWAY_DISCOVERY: discovery:7412
     # cluster.name and cluster.advertise default to the container's host name.
     SLIPWAY_CLUSTER_URL: postgres://slipway:${POSTGRES_PASSWORD:-development}@postgres/slipway?sslmode=disable
-    # Recreated mock nodes would have new keys, and be refused.
-    SLIPWAY_NODE_KEYS: "off"
+    SLIPWAY_FEATURES_UPGRADES: "true"
+    SLIPWAY_UPGRADES_REPOSITORY: https://packages.example.net/
     SLIPWAY_FEATURES_ED25519: "true"
-    SLIPWAY_JWT_SIGNING_KEY: /etc/slipway/trust/site.seed
-    SLIPWAY_TOKEN_FILE: /etc/slipway/trust/provisioning.jwt.secret
     SLIPWAY_HELPER: sh /etc/slipway/helpers/org-issuer.sh
-    ORG_ISSUER_FILE: /etc/slipway/trust/site.public
+    ORG_ISSUER_FILE: /etc/slipway/public/site.public
   volumes:
-    - provisioner-trust:/etc/slipway/trust:ro
+    - public:/etc/slipway/public:ro
+    - provisioner-trust:/etc/slipway/provisioner:ro
     # Mount your own helper here.
     - ../../examples/helpers:/etc/slipway/helpers:ro,z
   networks:
     default:
       aliases: [provisioner]
-  sysctls:
-    net.ipv4.tcp_syn_retries: 2
 
 services:
   certs:
-    <<: *hardened
-    image: slipway-cli
+    <<: *admin
     build:
       context: ../..
-      target: cli
-    working_dir: /trust/authority
-    entrypoint: [sh, /make-trust.sh]
-    volumes:
-      - ./make-trust.sh:/make-trust.sh:ro,z
-      - authority:/trust/authority
-      - discovery-trust:/trust/discovery
-      - provisioner-trust:/trust/provisioner
-      - nodes-trust:/trust/nodes
+      target: trial
+    entrypoint: [create-site]
+
+  admin:
+    <<: *admin
+    depends_on: *after-certs
+    entrypoint: [sh, -c, "while sleep 1; do [ -e /trial/nodes/provisioning.jwt ] || prepare-site; done"]
+    restart: unless-stopped
 
   postgres:
     image: postgres:15-bookworm
@@ -129,37 +120,22 @@ services:
   # "up --force-recreate nodes" resets them.
   nodes:
     <<: *service
-    image: slipway-mock-node
-    build:
-      context: ../..
-      target: mock-node
-    volumes:
-      - nodes-trust:/etc/slipway/trust:ro
-    command:
-      - --nodes=50
-      - --listen=0.0.0.0:7430
-      - --addresses=ports
-      - --discovery=discovery:7410
-      - --dir=/var/lib/slipway
-      - --no-node-key
-      - --jwt-file=/etc/slipway/trust/provisioning.jwt
-
-  # The slipway command with the operator's certificate. It calls any running provisioner.
-  slipway:
-    <<: *hardened
-    image: slipway-cli
-    profiles: [cli]
+    entrypoint: [start-nodes]
+    working_dir: /var/lib/slipway
     environment:
-      SLIPWAY_PROVISIONER: provisioner:7420
-      SLIPWAY_TLS_CA: /trust/authority/certs/ca.pem
-      SLIPWAY_TLS_CERT: /trust/authority/certs/operator.pem
-      SLIPWAY_TLS_KEY: /trust/authority/certs/operator-key.pem
+      MOCK_NODES: "50"
     volumes:
-      - authority:/trust/authority:ro
+      - nodes-trust:/trial/nodes
+
+  # The slipway command with the admin's certificate. It calls any running provisioner.
+  slipway:
+    <<: *admin
+    profiles: [cli]
 
 volumes:
   postgres-data:
   authority:
+  public:
   discovery-trust:
   provisioner-trust:
   nodes-trust:

@@ -4,26 +4,23 @@
 services:
   # Issues a viewer's certificate at each start. Any user can read the copy, so the service's image can have any user.
   setup:
-    image: slipway-cli
+    image: slipway-trial:${COMPOSE_PROJECT_NAME:-latest}
     pull_policy: never
     depends_on:
       certs:
         condition: service_completed_successfully
-    entrypoint:
-      - sh
-      - -ec
-      - |
-        cd /trust/authority/certs
-        rm -f inventory.pem inventory-key.pem
-        slipway certs dev . --viewer inventory >/dev/null
-        install -m 644 ca.pem inventory-key.pem inventory.pem /var/lib/slipway
+    user: root
+    entrypoint: [sh, -ec, "slipway operator add inventory --viewer --pem /out >/dev/null; chmod a+r /out/*"]
+    environment:
+      SLIPWAY_PROVISIONER: provisioner:7420
+    volumes_from: [admin]
     volumes:
-      - authority:/trust/authority
-      - inventory-trust:/var/lib/slipway
+      - inventory-trust:/out
 
   # The service under test. Put your own image here.
   inventory:
-    image: slipway-cli
+    image: slipway-trial:${COMPOSE_PROJECT_NAME:-latest}
+    pull_policy: never
     init: true
     depends_on:
       setup:
@@ -32,8 +29,8 @@ services:
     environment:
       SLIPWAY_PROVISIONER: provisioner:7420
       SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
-      SLIPWAY_TLS_CERT: /etc/slipway/trust/inventory.pem
-      SLIPWAY_TLS_KEY: /etc/slipway/trust/inventory-key.pem
+      SLIPWAY_TLS_CERT: /etc/slipway/trust/cert.pem
+      SLIPWAY_TLS_KEY: /etc/slipway/trust/key.pem
       INVENTORY_FILE: /tmp/inventory.json
       INVENTORY_HOST: 0.0.0.0
     volumes:

@@ -16,7 +16,7 @@ interface Bundle {
 }
 
 const bundles: Readonly<Record<string, Bundle>> = {
-  cli: { entryPoints: { main: 'cli/main', demo: 'cli/demo/main' } },
+  cli: { entryPoints: { main: 'cli/main', demo: 'cli/demo/main', trial: 'cli/trial/main' } },
   discovery: service('discovery'),
   provisioner: service('provisioner'),
   agent: service('agent'),

@@ -174,7 +174,7 @@ async function startService(flags: readonly string[], env: NodeJS.ProcessEnv = {
       { origin, 'content-type': 'application/x-www-form-urlencoded', ...headers },
       body,
     );
-  const reply = await signIn();
+  const reply = await signIn({ host: new URL(ui.url).host });
   const cookie = reply.headers['set-cookie']?.[0]?.split(';')[0] ?? '';
   return { ui, file, base, origin, signIn, cookie, actionKey: String(JSON.parse(reply.body).actionKey) };
 }
@@ -241,6 +241,15 @@ test('as a service on loopback, refuses an action that has only the cookie, and 
   writeFileSync(file, token);
   expect((await send(`${base}api/session`, { cookie })).status).toBe(200);
   expect(ui.output().match(/cannot read --token-file/g)).toHaveLength(1);
+});
+
+test('as a service behind a forwarded port of any number, accepts only the origin of that port', async () => {
+  const { signIn } = await startService(['--port', '0', '--public-url', 'http://127.0.0.1:0/']);
+  const host = '127.0.0.1:32768';
+  expect((await signIn({ host, origin: `http://${host}` })).status).toBe(200);
+  for (const origin of ['http://127.0.0.1:32769', 'http://127.0.0.1:0', 'http://other:32768'])
+    expect((await signIn({ host, origin })).status, origin).toBe(403);
+  expect((await signIn({ host: 'other:32768', origin: 'http://other:32768' })).status).toBe(403);
 });
 
 const hasIpv6 = Object.values(networkInterfaces()).some((all) =>

@@ -12,7 +12,7 @@ anyone on this machine who has it can act with your certificate.
 
 With --token-file, it runs as a service: the URL stays the same, users sign in with the token, no browser is
 opened, and actions need --allow-actions. An address other than loopback also needs --public-url.
-A service refuses an admin's certificate.`;
+In a URL on loopback, port 0 stands for any forwarded port. A service refuses an admin's certificate.`;
 
 export function defineUi(command: Command, terminal: Terminal): void {
   command

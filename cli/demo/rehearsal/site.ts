@@ -36,7 +36,7 @@ export function firstProfilesOf({ bundle, set }: Rehearsal): FirstProfiles {
 }
 
 /** Returns the text that stands for a secret. It is also valid base64, for files with that encoding. */
-function placeholderOf(name: string): string {
+export function placeholderOf(name: string): string {
   const text = `PLACEHOLDER${name.replaceAll(/[^a-z\d]/gi, '')}`;
   return text.padEnd(4 * Math.ceil(text.length / 4), '0');
 }

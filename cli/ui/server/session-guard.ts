@@ -51,8 +51,16 @@ export class SessionGuard implements Guard {
     }
   }
 
+  /** Port 0 stands for the port that the browser has opened, as when a container engine has chosen one. */
+  #publicUrlOf({ headers: { host = '' } }: IncomingMessage): URL {
+    const url = new URL(this.#options.publicUrl);
+    if (url.port === '0') url.port = /:(\d+)$/.exec(host)?.[1] ?? '';
+    return url;
+  }
+
   #checkHostAndOrigin(request: IncomingMessage): void {
-    const { publicUrl, listenHost } = this.#options;
+    const { listenHost } = this.#options;
+    const publicUrl = this.#publicUrlOf(request);
     const { host = '', origin } = request.headers;
     // A proxy sends the public name, with or without its port, or its own name for this server. That can be an
     // address, or the name of an upstream or a container. DNS rebinding needs a public domain, which has a dot.
@@ -85,7 +93,8 @@ export class SessionGuard implements Guard {
   }
 
   #requireSession(request: IncomingMessage, response: ServerResponse): void {
-    const { publicUrl, allowActions, sessions } = this.#options;
+    const { allowActions, sessions } = this.#options;
+    const publicUrl = this.#publicUrlOf(request);
     const session = sessions.find(request.headers.cookie);
     if (session === undefined)
       throw new HttpError(401, `the session has ended; sign in at ${publicUrl.href}`);

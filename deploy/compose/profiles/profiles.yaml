@@ -1,4 +1,4 @@
-# The profiles of the trial site in docker-compose.yml. Edits apply without a restart, and show in the dashboard's plan.
+# The profiles of the trial site in docker-compose.yml. Publish an edit with "docker compose exec admin slipway apply".
 # The other mock nodes match no profile, so they go to the helper.
 
 profiles:
