@@ -101,7 +101,15 @@ before(async () => {
   await compose('up', '--detach', 'discovery', 'provisioner', 'nodes', 'admin', 'inventory');
 });
 
-after(() => compose('down', '--volumes', '--remove-orphans'));
+after(async () => {
+  await compose('down', '--volumes', '--remove-orphans');
+  await promisify(execFile)('docker', [
+    'image',
+    'rm',
+    '--no-prune',
+    `slipway-trial:${env.COMPOSE_PROJECT_NAME}`,
+  ]);
+});
 
 test('lists new nodes with their profiles and certificates', async () => {
   const nodes = await expectStates(threeNodes);

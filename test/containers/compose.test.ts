@@ -3,8 +3,9 @@
 import { X509Certificate } from 'node:crypto';
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { until } from '../../cli/demo/launch/until.ts';
+import { projectRoot } from '../../cli/files/project-root.ts';
 import { run } from '../support/user-shell.ts';
-import { ComposeProject, type ComposeService, dashboardPort, describeWithCompose } from './compose.ts';
+import { ComposeProject, type ComposeService, describeWithCompose } from './compose.ts';
 
 const nodes = 5;
 const minute = 60_000;
@@ -15,6 +16,7 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
 
   beforeAll(async () => {
     await project.compose('build');
+    await run(projectRoot(), 'docker', 'build', '--target', 'mock-node', '--tag', 'slipway-mock-node', '.');
   }, 10 * minute);
 
   afterEach(async ({ task }) => {
@@ -61,36 +63,24 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
   });
 
   test('gives each container only its own credentials, with private keys readable only by its user', async () => {
-    expect(await trustFiles('discovery')).toEqual([
-      'ca.pem 644',
-      'discovery-key.pem 600',
-      'discovery.pem 644',
-      'site.public 644',
+    expect(await privateFiles('discovery')).toEqual(['discovery-key.pem node 600']);
+    expect(await privateFiles('provisioner')).toEqual([
+      'digest.key node 600',
+      'node-ca-key.pem node 600',
+      'provisioner-key.pem node 600',
+      'provisioning.secret node 600',
+      'site.seed node 600',
+      'ssh-ca-key.pem node 600',
     ]);
-    expect(await trustFiles('provisioner')).toEqual([
-      'ca.pem 644',
-      'node-ca-key.pem 600',
-      'node-ca.pem 644',
-      'provisioner-key.pem 600',
-      'provisioner.pem 644',
-      'provisioning.jwt.secret 600',
-      'site.public 644',
-      'site.seed 600',
-      'ssh-ca-key.pem 600',
-    ]);
-    expect(await trustFiles('nodes')).toEqual(['provisioning.jwt 600']);
-    expect(await trustFiles('dashboard')).toEqual([
-      'ca.pem 644',
-      'dashboard-key.pem 600',
-      'dashboard.pem 644',
-      'dashboard.token 600',
-    ]);
+    expect(await privateFiles('nodes')).toEqual(['provisioning.jwt node 600']);
+    expect(await privateFiles('dashboard')).toEqual(['dashboard.token node 600', 'key.pem node 600']);
   });
 
   test('serves the dashboard on 127.0.0.1, where a session survives a restart and acts as "dashboard"', async () => {
-    const origin = `http://127.0.0.1:${dashboardPort}`;
+    const originNow = async () => `http://${(await project.compose('port', 'dashboard', '7450')).trim()}`;
     await untilHealthy('dashboard');
-    expect((await project.compose('port', 'dashboard', '7450')).trim()).toBe(new URL(origin).host);
+    let origin = await originNow();
+    expect(new URL(origin).hostname).toBe('127.0.0.1');
     expect((await fetch(`${origin}/api/nodes`)).status).toBe(401);
     const token = await project.compose(
       'exec',
@@ -102,7 +92,6 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
     const body = new URLSearchParams({ token });
     const signedIn = await fetch(`${origin}/api/session`, { method: 'POST', headers: { origin }, body });
     const headers = {
-      origin,
       cookie: signedIn.headers.get('set-cookie')?.split(';')[0] ?? '',
       'slipway-action-key': ((await signedIn.json()) as { actionKey: string }).actionKey,
       'content-type': 'application/json',
@@ -110,11 +99,12 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
     const act = (action: string) =>
       fetch(`${origin}/api/actions`, {
         method: 'POST',
-        headers,
+        headers: { ...headers, origin },
         body: JSON.stringify({ action, message: '' }),
       });
 
     await restart('dashboard');
+    origin = await originNow();
     expect(await (await fetch(`${origin}/api/nodes`, { headers })).json()).toMatchObject({ total: nodes });
     expect((await act('pause')).status).toBe(200);
     const status = await project.compose('exec', '-T', 'dashboard', 'slipway', 'status', '--json');
@@ -125,7 +115,7 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
   test('gives nodes a server token that `slipway token verify` accepts in the image', async () => {
     const read = (service: ComposeService, path: string) =>
       project.compose('exec', '-T', service, 'cat', path).then((text) => text.trim());
-    const key = await read('provisioner', '/etc/slipway/trust/site.public');
+    const key = await read('provisioner', '/etc/slipway/public/site.public');
     const token = '/var/lib/slipway/node-00003.swarm.local/server.jwt';
     const verified = await project.compose(
       'exec',
@@ -178,6 +168,15 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
     await expect.poll(() => admin('ready')).toContain('4 of 4 nodes are confirmed');
   });
 
+  test('gives the admin the commands of a real site', async () => {
+    await admin('sh', '-c', 'echo hunter2 | slipway secret set password');
+    expect(await admin('slipway', 'operator', 'add', 'ops')).toContain('/tmp/ops.slipway.json');
+    await admin('slipway', 'backup', 'site.tar.gz');
+    expect(await admin('tar', '--list', '--file=/tmp/site.tar.gz')).toContain('ca-key.pem');
+    const events = await admin('slipway', 'events', '--last=1000');
+    for (const type of ['PROFILES_PUBLISHED', 'SECRET_SET', 'OPERATOR_ADDED']) expect(events).toContain(type);
+  });
+
   test.each([15, 1])('a reset to %i nodes leaves exactly those, all well', expectReset);
 
   test('a reset to 1,000 nodes and back leaves exactly those, all well', { tags: 'extended' }, async () => {
@@ -185,11 +184,20 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
     await expectReset(nodes);
   });
 
-  test('"up" fails with an invalid number of nodes, and the log gives the range', async () => {
+  test('"ready" names a service that cannot start, and quotes its error', async () => {
+    const broken = project.with({ HELPER_COMMAND: '/missing/helper' });
+    await broken.compose('up', '--detach', '--no-deps', 'provisioner');
+    await expect(admin('ready')).rejects.toMatchObject({
+      code: 1,
+      stderr: expect.stringMatching(/^The service provisioner has failed:\n.*\/missing\/helper/s),
+    });
+  });
+
+  test('"up" fails with an invalid number of nodes, and "ready" gives the range', async () => {
     await expect(project.with({ MOCK_NODES: '1001' }).compose('up', '--detach', 'nodes')).rejects.toThrow();
-    expect(await project.compose('logs', 'certs')).toContain(
-      'MOCK_NODES must be a whole number from 1 to 1000',
-    );
+    await expect(admin('ready')).rejects.toMatchObject({
+      stderr: expect.stringMatching(/certs has failed:\nMOCK_NODES must be a whole number from 1 to 1000/),
+    });
   });
 
   test.each([
@@ -227,9 +235,10 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
     expect(await admin('slipway', 'status')).toContain('is well');
   }
 
-  /** Returns the names and modes of the files in a container's trust folder. */
-  async function trustFiles(service: ComposeService): Promise<string[]> {
-    const find = ['find', '/etc/slipway/trust', '-type', 'f', '-user', 'node', '-printf', '%f %m\\n'];
+  /** Returns the name, owner and mode of each private file, key and token that a container mounts. */
+  async function privateFiles(service: ComposeService): Promise<string[]> {
+    const isPrivate = '( -name *key* -o -name *.jwt -o -name *.seed -o ! -perm -o=r )'.split(' ');
+    const find = ['find', '/etc/slipway', '/trial', '-type', 'f', ...isPrivate, '-printf', '%f %u %m\\n'];
     return (await project.compose('exec', '-T', service, ...find)).trim().split('\n').sort();
   }
 

@@ -18,11 +18,9 @@ const monitorPorts: Readonly<Record<MonitoredService, number>> = {
   nodes: 7440,
 };
 
-/** The dashboard's URL contains its port, so Docker cannot choose it. */
-export const { dashboardPort } = await reservePorts(['dashboardPort']);
-
 /** Port 0 makes Docker choose a free host port. */
 const freePorts = {
+  DASHBOARD_PORT: '0',
   DISCOVERY_NODES_PORT: '0',
   DISCOVERY_MONITOR_PORT: '0',
   DISCOVERY_PORT: '0',
@@ -126,7 +124,7 @@ export class ComposeProject {
     const [program = '', ...baseArgs] = this.#command;
     const { stdout } = await run(program, [...baseArgs, '--project-name', this.#name, ...args], {
       cwd: projectRoot(),
-      env: { ...process.env, ...freePorts, DASHBOARD_PORT: String(dashboardPort), ...this.#variables },
+      env: { ...process.env, ...freePorts, ...this.#variables },
       maxBuffer: 64 * 1024 * 1024,
     });
     return stdout;

@@ -30,16 +30,16 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
   const save = (name: string, [program = '']: readonly string[]) =>
     writeFileSync(join(clone.directory, 'trial', name), program);
 
-  // The containers' user has the ID 1000, and so can read that developer's private files.
+  // The provisioner's user has the ID 1000, and so can read that developer's private files.
   test.skipIf(process.getuid?.() === 1000)(
     'a clone with private files gets the command that makes them readable',
     async () => {
-      await clone.run('chmod -R go= deploy examples');
-      await expect(clone.run('docker compose up --build --detach')).rejects.toThrow();
-      const [, remedy = ''] = /Run: (.*)/.exec(await clone.run('docker compose logs certs')) ?? [];
+      await clone.run('chmod -R go= deploy examples; docker compose up --build --detach');
+      const output = await clone.run('! docker compose exec admin ready 2>&1');
+      const [, remedy = ''] = /provisioner has failed:\n.* run: (.*)/.exec(output) ?? [];
       expect(remedy).toMatch(/^chmod /);
-      // The next test shows that this was enough.
-      await clone.run(`${remedy}; docker compose down`);
+      // The next test shows that this was enough. The inventory's container reads its own directory.
+      await clone.run(`docker compose down; ${remedy} examples/inventory`);
     },
   );
 
@@ -83,7 +83,7 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
       code: 5,
     });
     expect(JSON.parse(await admin('operator list --json')).operators).toContainEqual(
-      expect.objectContaining({ name: 'admin', role: 'admin' }),
+      expect.objectContaining({ name: 'site-admin', role: 'admin' }),
     );
   });
 
@@ -120,6 +120,14 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
     );
     expect(before).toEqual(expect.any(String));
     expect(await logId()).toBe(before);
+  });
+
+  test('the guide replaces the profiles and the nodes with those of examples/site', async () => {
+    const [commands = ''] = blocksUnder(guide, 'Test your own profiles');
+    expect(await clone.run(commands)).toMatch(/4 of 4 nodes are confirmed.*^db-1\.example\.net +well +db@/ms);
+    expect(await admin('fleet')).not.toContain('node-0000');
+    const file = '/var/lib/slipway/web-1.example.net/helper-files/etc/app/pg_service.conf';
+    expect(await clone.run(`docker compose exec nodes cat ${file}`)).toContain('password=PLACEHOLDER');
   });
 
   test('the last command removes every container and volume of the trial site', async () => {
