@@ -185,11 +185,11 @@ describeWithCompose('docker-compose.yml', 'newest', (command) => {
   });
 
   test('"ready" names a service that cannot start, and quotes its error', async () => {
-    const broken = project.with({ HELPER_COMMAND: '/missing/helper' });
-    await broken.compose('up', '--detach', '--no-deps', 'provisioner');
+    await admin('sh', '-c', 'echo "wokers: 3" >>/etc/slipway/provisioner/provisioner.yaml');
+    await project.compose('restart', 'provisioner');
     await expect(admin('ready')).rejects.toMatchObject({
       code: 1,
-      stderr: expect.stringMatching(/^The service provisioner has failed:\n.*\/missing\/helper/s),
+      stderr: expect.stringMatching(/^The service provisioner has failed:\n.*wokers/s),
     });
   });
 
