@@ -140,7 +140,7 @@ services:
       - failures:/trial/failures
     ports:
       - "127.0.0.1:${DASHBOARD_PORT:-7450}:7450"
-    healthcheck: { <<: *health, test: [CMD, curl, --fail, --silent, "http://127.0.0.1:7450/"] }
+    healthcheck: { <<: *health, test: [CMD, curl, "--noproxy", "*", --fail, "http://127.0.0.1:7450/"] }
 
   # The container holds the nodes' state, so "up --force-recreate nodes" resets them. "run nodes FLAGS" starts further nodes.
   nodes:

@@ -1,4 +1,4 @@
-// Prints what the scripts in deploy/compose/trial need from the profiles in the working directory, as JSON: the names in
+// Prints what the scripts in deploy/compose/trial need from the profiles at the given path, as JSON: the names in
 // the data file, and a made-up value for each secret.
 
 import { messageOf } from '../../shared/errors.ts';
@@ -6,7 +6,7 @@ import { placeholderOf } from '../demo/rehearsal/site.ts';
 import { readCheckout } from '../site/checkout.ts';
 
 try {
-  const { set } = await readCheckout('.');
+  const { set } = await readCheckout(process.argv[2] ?? '.');
   const names = [...(set.data?.rows.keys() ?? [])];
   const secrets = [...set.secrets.keys()].map((name) => ({ name, value: placeholderOf(name) }));
   process.stdout.write(JSON.stringify({ names, secrets }));

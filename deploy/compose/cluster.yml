@@ -3,15 +3,12 @@
 #
 # PostgreSQL has no published port and no TLS. POSTGRES_PASSWORD (letters and digits) sets its password at the first start.
 
-x-container: &container
+x-service: &service
   image: slipway-trial:${COMPOSE_PROJECT_NAME:-latest}
   pull_policy: never
   init: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-
-x-service: &service
-  <<: *container
   depends_on: &after-certs
     certs:
       condition: service_completed_successfully
@@ -22,24 +19,6 @@ x-service: &service
     nofile:
       soft: 16384
       hard: 16384
-
-x-admin: &admin
-  <<: *container
-  user: root
-  cap_add: [CHOWN, DAC_OVERRIDE, FOWNER]
-  environment:
-    SLIPWAY_PROVISIONER: provisioner:7420
-    SLIPWAY_TLS_CA: /etc/slipway/public/ca.pem
-    SLIPWAY_TLS_CERT: /etc/slipway/public/operator.pem
-    SLIPWAY_TLS_KEY: /etc/slipway/certs/operator-key.pem
-  working_dir: /profiles
-  volumes:
-    - authority:/etc/slipway
-    - public:/etc/slipway/public
-    - discovery-trust:/etc/slipway/discovery
-    - provisioner-trust:/etc/slipway/provisioner
-    - nodes-trust:/trial/nodes
-    - ./profiles:/profiles:ro,z
 
 x-discovery: &discovery
   <<: *service
@@ -77,18 +56,13 @@ x-provisioner: &provisioner
       aliases: [provisioner]
 
 services:
+  admin: &admin
+    extends: { file: ../../docker-compose.yml, service: admin }
+
   certs:
     <<: *admin
-    build:
-      context: ../..
-      target: trial
     entrypoint: [create-site]
-
-  admin:
-    <<: *admin
-    depends_on: *after-certs
-    entrypoint: [sh, -c, "while sleep 1; do [ -e /trial/nodes/provisioning.jwt ] || prepare-site; done"]
-    restart: unless-stopped
+    restart: "no"
 
   postgres:
     image: postgres:15-bookworm
@@ -131,6 +105,8 @@ services:
   slipway:
     <<: *admin
     profiles: [cli]
+    entrypoint: [slipway]
+    restart: "no"
 
 volumes:
   postgres-data:
@@ -138,4 +114,6 @@ volumes:
   public:
   discovery-trust:
   provisioner-trust:
+  dashboard-trust:
   nodes-trust:
+  failures:

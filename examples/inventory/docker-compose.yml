@@ -10,7 +10,14 @@ services:
       certs:
         condition: service_completed_successfully
     user: root
-    entrypoint: [sh, -ec, "slipway operator add inventory --viewer --pem /out >/dev/null; chmod a+r /out/*"]
+    entrypoint:
+      - sh
+      - -ec
+      - |
+        slipway operator add inventory --viewer --pem /tmp/tls >/dev/null
+        install -m 644 /tmp/tls/ca.pem /out/ca.pem
+        install -m 644 /tmp/tls/cert.pem /out/inventory.pem
+        install -m 644 /tmp/tls/key.pem /out/inventory-key.pem
     environment:
       SLIPWAY_PROVISIONER: provisioner:7420
     volumes_from: [admin]
@@ -29,8 +36,8 @@ services:
     environment:
       SLIPWAY_PROVISIONER: provisioner:7420
       SLIPWAY_TLS_CA: /etc/slipway/trust/ca.pem
-      SLIPWAY_TLS_CERT: /etc/slipway/trust/cert.pem
-      SLIPWAY_TLS_KEY: /etc/slipway/trust/key.pem
+      SLIPWAY_TLS_CERT: /etc/slipway/trust/inventory.pem
+      SLIPWAY_TLS_KEY: /etc/slipway/trust/inventory-key.pem
       INVENTORY_FILE: /tmp/inventory.json
       INVENTORY_HOST: 0.0.0.0
     volumes:

@@ -67,7 +67,9 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
 
     const linked = `${checkout} linked`;
     await inCheckout(`git worktree add --quiet --detach '${linked}'`);
-    expect(await up(linked)).toContain('4 of 5 nodes are confirmed.\nDeferred or refused: 1');
+    expect(await up(linked)).toContain(
+      '4 of 5 nodes are confirmed.\nProfiles:   4 configured, 1 deferred or refused, 0',
+    );
 
     const broken = join(temporaryDirectory(), 'broken');
     mkdirSync(broken);
@@ -99,13 +101,14 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
     await clone.run(`export COMPOSE_PROJECT_NAME=$(basename "$PWD" | tr A-Z a-z)
       (cd ${earlier}; docker compose up --build --detach; ${ready})
       docker compose exec -T admin viewer-access | tar x`);
-    const firstEvent = () =>
-      clone.run('node --env-file=trial/env dist/cli/main.js events --earliest --json | sed -n 1p');
+    const firstEvent = async () =>
+      JSON.parse(await clone.run('node --env-file=trial/env dist/cli/main.js events --earliest --json'))
+        .events[0];
     const before = await firstEvent();
 
     expect(await clone.run(`docker compose up --build --detach; ${ready}`)).toContain('5 of 5 nodes');
-    expect(before).toContain('logId');
-    expect(await firstEvent()).toBe(before);
+    expect(before).toHaveProperty('logId');
+    expect(await firstEvent()).toEqual(before);
     expect(await clone.run(`${admin} status`)).toContain('is well');
     expect(await clone.run(`${admin} backup site.tar.gz`)).toContain('Backed up');
   });

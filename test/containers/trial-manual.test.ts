@@ -53,6 +53,7 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
       .map((line) => line.replace(/^.*?\| /, ''));
     expect(summary).toEqual([
       'The trial site is ready: 5 of 5 nodes are confirmed.',
+      'Profiles:   2 configured, 0 deferred or refused, 3 left to the helper',
       `Dashboard:  http://127.0.0.1:${clone.ports.DASHBOARD_PORT}/`,
       expect.stringMatching(/^To sign in: docker compose /),
       `Next:       ${fleet.trim()}`,

@@ -34,6 +34,12 @@ test('refuses a wrong token, and a cookie that is altered or belongs to another 
   expect(sessions({ url: 'https://ops.example.net/other/' }).find(cookie)).toBeUndefined();
 });
 
+test('gives two dashboards on forwarded ports different cookies, so that a browser keeps both', () => {
+  const nameOf = (secret: string) =>
+    sessions({ url: 'http://127.0.0.1:0/', secret }).signIn(secret)?.setCookie.split('=')[0];
+  expect(nameOf(token)).not.toBe(nameOf(`${token}a`));
+});
+
 test.each([
   ['LF', `${token}\n`],
   ['CRLF and blank lines', `\r\n ${token} \r\n\r\n`],

@@ -16,14 +16,18 @@ export class Sessions {
   readonly #url: URL;
   readonly #token: () => string;
   readonly #clock: Pick<Clock, 'now'>;
-  readonly #cookieName: string;
 
   constructor(publicUrl: URL, token: () => string, clock: Pick<Clock, 'now'>) {
     this.#url = publicUrl;
     this.#token = token;
     this.#clock = clock;
-    // Dashboards on different ports of one host share their cookies, so each needs its own name.
-    this.#cookieName = `slipway-${createHash('sha256').update(publicUrl.href).digest('hex').slice(0, 8)}`;
+  }
+
+  /** Dashboards on different ports of one host share their cookies, so each needs its own name. Port 0 tells none apart. */
+  get #cookieName(): string {
+    const { href, port } = this.#url;
+    const own = port === '0' ? this.#sign('name', '') : href;
+    return `slipway-${createHash('sha256').update(own).digest('hex').slice(0, 8)}`;
   }
 
   /** Returns a new session and its Set-Cookie header, or undefined if the token is wrong. */
@@ -52,7 +56,7 @@ export class Sessions {
     return this.#setCookie('', 0);
   }
 
-  #sign(purpose: 'cookie' | 'action', id: string): string {
+  #sign(purpose: 'cookie' | 'action' | 'name', id: string): string {
     return createHmac('sha256', this.#token())
       .update(`${purpose} ${this.#url.href} ${id}`)
       .digest('base64url');
