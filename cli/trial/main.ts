@@ -1,5 +1,5 @@
-// Prints what the scripts in deploy/compose/trial need from the profiles at the given path, as JSON: the names in
-// the data file, and a made-up value for each secret.
+// Prints the inputs of the scripts in deploy/compose/trial as JSON: the names in the data file of the given profiles, and a
+// made-up value for each secret.
 
 import { messageOf } from '../../shared/errors.ts';
 import { placeholderOf } from '../demo/rehearsal/site.ts';

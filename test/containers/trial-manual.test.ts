@@ -58,7 +58,7 @@ describeWithCompose('the manual of the trial site', 'every', (command) => {
       expect.stringMatching(/^To sign in: docker compose /),
       `Next:       ${fleet.trim()}`,
     ]);
-    expect(await clone.run(summary[2]?.replace('To sign in: ', '') ?? '')).toMatch(/^[0-9a-f]{64}\n$/);
+    expect(await clone.run(summary[3]?.replace('To sign in: ', '') ?? '')).toMatch(/^[0-9a-f]{64}\n$/);
     expect(await clone.run(fleet)).toContain('5 nodes: 5 well');
 
     const [access = '', subscribe = ''] = blocksUnder('README', 'Subscribe to events');

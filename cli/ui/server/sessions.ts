@@ -23,7 +23,7 @@ export class Sessions {
     this.#clock = clock;
   }
 
-  /** Dashboards on different ports of one host share their cookies, so each needs its own name. Port 0 tells none apart. */
+  /** Dashboards on different ports of one host share their cookies, so each needs its own name, also with port 0. */
   get #cookieName(): string {
     const { href, port } = this.#url;
     const own = port === '0' ? this.#sign('name', '') : href;
