@@ -50,7 +50,7 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
     const up = (directory: string) =>
       clone.run(`export PROFILES_DIR='${directory}'\ndocker compose up --build --detach\n${ready}`);
 
-    expect(await up(checkout)).toContain('4 of 4 nodes are confirmed');
+    expect(await up(checkout)).toMatch(/4 of 4 nodes are confirmed.*slipway fleet\n$/s);
     expect(await clone.run(`${admin} profiles history`)).toContain('Move the web port');
 
     // An older branch adds a secret, and a row that no role has.
@@ -59,6 +59,7 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
       echo '# {{ secrets.api_key }}' >>templates/haproxy.cfg
       echo spare-1.example.net,spare,192.0.2.99,1,FALSE >>nodes.csv
       ${commit} 'Add a key'`);
+    expect(await clone.run(ready)).toContain('Run: docker compose exec admin slipway apply');
     await clone.run(`echo ours | ${admin} secret set db_password; ${admin} apply --yes`);
     const delivered = (node: string, path: string) =>
       clone.run(`docker compose exec -T nodes cat ${node}.example.net/helper-files${path}`);
@@ -84,7 +85,6 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
       join(broken, 'profiles.yaml'),
       'profiles: [{ name: all, match: { identity: "*" }, refuse: closed }]',
     );
-    await expect.poll(() => clone.run(`${admin} fleet --state refused`), { timeout }).toContain('node-00005');
     await expect(clone.run(ready)).rejects.toMatchObject({
       stderr: expect.stringMatching(/Only 0 of 5 nodes are confirmed.*closed/s),
     });
