@@ -107,7 +107,7 @@ describeWithCompose('the trial site of a team', 'every', (command) => {
     const before = await firstEvent();
 
     expect(await clone.run(`docker compose up --build --detach; ${ready}`)).toContain('5 of 5 nodes');
-    expect(before).toHaveProperty('logId');
+    expect(before).toHaveProperty('sequence', '1');
     expect(await firstEvent()).toEqual(before);
     expect(await clone.run(`${admin} status`)).toContain('is well');
     expect(await clone.run(`${admin} backup site.tar.gz`)).toContain('Backed up');
