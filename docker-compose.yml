@@ -2,8 +2,8 @@
 # docs/guides/test-with-compose.md lists the variables. For real machines, see docs/guides/deploy.md.
 # The scripts are in deploy/compose/trial. This file works with docker-compose 1.29 and with current Compose.
 
+# Each project has its own image, so that a build replaces neither a real site's nor another trial's.
 x-container: &container
-  # Each project has its own image, so that a build replaces neither a real site's nor another trial's.
   image: slipway-trial:${COMPOSE_PROJECT_NAME:-latest}
   pull_policy: never
   init: true
