@@ -21,7 +21,7 @@ test.skipIf(lacks('actionlint', 'shellcheck'))(
 );
 
 test.skipIf(lacks('shellcheck'))('the scripts for containers pass shellcheck', async () => {
-  const found = await run(projectRoot(), 'grep', '-rl', '^#!/bin/sh', 'deploy/compose', 'deploy/containers');
+  const found = await run(projectRoot(), 'grep', '-rl', '^#!/bin/', 'deploy/compose', 'deploy/containers');
   const scripts = found.trim().split('\n');
   expect(scripts).toContain('deploy/compose/trial/ready');
   expect(await run(projectRoot(), 'shellcheck', ...scripts).catch((error) => error.stdout)).toBe('');
