@@ -123,7 +123,11 @@ export async function createApp(
     trust.enrolment.issuer?.denyHosts(() =>
       membership.view.members.map(({ address }) => parseHostPort(address).host),
     );
-  const storeProbe = new StoreProbe(stores.keyed, stores.database ? undefined : config.data_dir);
+  const storeProbe = new StoreProbe(
+    stores.keyed,
+    stores.database ? undefined : config.data_dir,
+    stores.checks,
+  );
   const lineage = new StoredLineage(storeProbe.keyed, () => eventLog.status);
   const copyGuard = new CopyGuard({
     instance,
@@ -184,6 +188,7 @@ export async function createApp(
       subscribers,
       problemSources: () => ({
         ...probes,
+        damage: stores.checks.damage,
         secretsKey: keyProbe.problem,
         rollouts: attention?.lastListed ?? [],
         operators: provisioner.operatorDirectory?.list() ?? [],
@@ -196,6 +201,7 @@ export async function createApp(
 
   const stopping = sharedAbortController();
   let haveRunsEnded = false;
+  let isLogLost = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
@@ -219,7 +225,12 @@ export async function createApp(
     .add('candidates', () => publishing?.publisher.close())
     .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
-    .add('event log', () => stores.close())
+    .add('event log', () => {
+      // A run that outlasts its phase cannot publish its result.
+      if (!haveRunsEnded) eventLog.appendGap();
+      isLogLost = stores.checks.findLoss() !== undefined;
+      return stores.close();
+    })
     .add('traces', () => tracer?.close());
   let exitCode = 0;
   const stop = async () => {
@@ -228,12 +239,8 @@ export async function createApp(
     const { records } = provisioner;
     const discardedBefore = records.unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
-    // A run that outlasts its phase cannot publish its result.
     const hasLostEvents =
-      !haveRunsEnded ||
-      eventLog.status.lost > lostBefore ||
-      eventLog.hasUnwritten ||
-      storeProbe.checkForLoss();
+      !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten || isLogLost;
     const { pending, discarded } = records.unlogged;
     const areRecordsStored =
       records.storeError === undefined && pending === 0 && discarded === discardedBefore;

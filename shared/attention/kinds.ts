@@ -45,9 +45,17 @@ export const problemKinds = {
     severity: 'CRITICAL',
     title: 'The store cannot be written.',
     meaning:
-      "The [disk is full](../guides/troubleshoot.md#the-disk-is-full), a store's writes fail, `data_dir` was deleted or replaced, or the database is unavailable",
+      "The [disk is full](../guides/troubleshoot.md#the-disk-is-full), a store's writes fail, the event log was deleted or replaced, or the database is unavailable",
     advice:
       'Free space in `data_dir` or, in a cluster, check the database. If the store has lost its data, stop the provisioners and run `slipway restore`.',
+  },
+  STORE_DAMAGED: {
+    severity: 'WARNING',
+    title: 'The store was damaged.',
+    meaning:
+      'A file in `data_dir` or a stored event was [damaged, deleted or replaced](site.md#damaged-files). This is critical while it keeps enrolment closed',
+    advice:
+      'Check the disk, and what else writes to the store. A restart of the provisioner then ends the problem, but a damaged event is reported until it expires.',
   },
   SIGNER_UNAVAILABLE: {
     severity: 'CRITICAL',

@@ -2,7 +2,7 @@
 
 import { randomUUID } from 'node:crypto';
 import { expect, it } from 'vitest';
-import type { Stores } from '../../services/provisioner/startup/open-stores.ts';
+import type { Stores } from '../../services/provisioner/startup/stores.ts';
 import { numbers } from '../support/harnesses/event-log-harness.ts';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.ts';
 import { commit, openTestStores } from '../support/store-suite.ts';

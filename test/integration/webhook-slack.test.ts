@@ -4,7 +4,7 @@ import { expect, it, onTestFinished } from 'vitest';
 import { newCursor } from '../../services/provisioner/model/webhook.ts';
 import { Webhooks } from '../../services/provisioner/monitoring/webhooks/webhooks.ts';
 import { webhooksField } from '../../services/provisioner/settings/webhooks.ts';
-import type { Stores } from '../../services/provisioner/startup/open-stores.ts';
+import type { Stores } from '../../services/provisioner/startup/stores.ts';
 import { type Clock, systemClock } from '../../shared/async/clock.ts';
 import { silentLogger } from '../../shared/telemetry/logger.ts';
 import { Metrics } from '../../shared/telemetry/metrics.ts';

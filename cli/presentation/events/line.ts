@@ -55,7 +55,7 @@ export function describeGap({ first, last, reason, logId }: Gap): string {
 const gapReasons: Readonly<Record<GapReason, string>> = {
   [GapReason.UNSPECIFIED]: 'no reason was given',
   [GapReason.RETENTION]: 'removed by the retention limits',
-  [GapReason.WRITE_FAILED]: 'the provisioner could not write to the log, or a cluster member went down',
+  [GapReason.WRITE_FAILED]: 'the events were not stored or are damaged, or a provisioner went down',
   [GapReason.LOG_REPLACED]: 'the event log was replaced',
   [GapReason.UNRECOGNIZED]: 'the reason is unknown to this version',
 };

@@ -106,10 +106,9 @@ export function credentialLine(credential: CredentialStatus, view: View): Styled
 
 export function nodeKeysLine({ nodeKeys }: GetStatusResponse): StyledText {
   if (!nodeKeys?.enrolmentClosed) return printable(nodeKeys?.mode ?? '');
-  // The site's problem has the advice, which depends on whether the store is lost.
+  // The site's problem has the advice, which depends on the cause.
   if (nodeKeys.storeIsNew) return { text: 'enrolment is closed, because the store is new', style: 'busy' };
-  const text = 'enrolment is closed after a restore or a failover; run "slipway identity open"';
-  return { text, style: 'bad' };
+  return { text: 'enrolment is closed; run "slipway identity open"', style: 'bad' };
 }
 
 export function queueLine(queue: QueueStatus | undefined): StyledText {

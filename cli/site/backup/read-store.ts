@@ -164,7 +164,7 @@ async function directly(
   const store = storeOf(site, terminal);
   const { url, dataDir } = store;
   if (url !== undefined) {
-    const address = await exportFromDatabase(url, store.site, sink);
+    const address = await exportFromDatabase(url, store, sink);
     return { from: `PostgreSQL at ${address}`, leftOut: [], isOffline: true };
   }
   if (layoutOf(site) === 'compose') throw new Error('it is on a volume. Run "docker compose up -d" first.');
@@ -172,7 +172,7 @@ async function directly(
     isWithin(dataDir, site) && ![dataDir, siteFile(site, pendingRestoreFolder)].some(existsSync);
   if (!isAbsent && !hasStore(dataDir))
     throw new Error(`${dataDir} has no store that this user can read. Start the provisioner first.`);
-  const { whyNoEvents, isInUse } = await exportFromDataDir(store, sink, progress);
+  const { whyNoEvents, isInUse, loss } = await exportFromDataDir(store, sink, progress);
   if (isAbsent)
     return {
       from: dataDir,
@@ -180,6 +180,7 @@ async function directly(
       isAbsent,
     };
   const leftOut = whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`];
+  if (loss !== undefined) leftOut.push(`THE LATEST CHANGES: ${loss}`);
   return { from: dataDir, leftOut, isOffline: !isInUse };
 }
 

@@ -9,6 +9,8 @@ import { toDuration, toTimestamp } from '../../../shared/grpc/time.ts';
 import { activationReason } from '../../../shared/model/activation-failure.ts';
 import type { EventOf, ProvisioningEvent } from '../model/event.ts';
 import type { EncodeEvent } from '../state/events/log/event-log.ts';
+import { headerOf } from '../state/events/log/header.ts';
+import { withChecksum } from '../state/store/event-checksum.ts';
 import { toWireSummary } from './convert-summary.ts';
 
 /** Identifies the provisioner that emits the events. */
@@ -43,7 +45,7 @@ export function eventEncoder({ site, provisioner }: EventOrigin): EncodeEvent {
       details: converters.get(event.type)?.(event, at),
     };
     try {
-      return Event.encode(message, writer).finish();
+      return withChecksum(headerOf(event), Event.encode(message, writer).finish());
     } catch (error) {
       // The writer may contain a partial event.
       writer = new BinaryWriter();

@@ -24,7 +24,6 @@ import { isRecorded } from '../state/records/apply-event.ts';
 import { type HistoryEvent, type HistoryLoader, historyOf } from '../state/records/history.ts';
 import type { RecordedEventSource } from '../state/records/node-records.ts';
 import { StoreError } from '../state/store/log-store.ts';
-import { RecordError } from '../state/store/record.ts';
 import { certificatesOfSummary } from './convert-summary.ts';
 
 const batchSize = 1_000;
@@ -41,7 +40,7 @@ export function recordedEvents(
     onCommitted: (listener) => log.onCommitted(listener),
     async findRun(identity, runId) {
       const items = await log.newest(identity, maxHistoryEvents).catch((error: unknown) => {
-        if (error instanceof StoreError || error instanceof RecordError) return [];
+        if (error instanceof StoreError) return [];
         throw error;
       });
       const ofRun = items.filter(({ header }) => header.runId === runId);

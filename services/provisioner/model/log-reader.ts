@@ -27,6 +27,8 @@ export interface LogGap {
   readonly first: number;
   readonly last: number;
   readonly reason: GapCause;
+  /** Set if the gap stands for a stored event that cannot be read. */
+  readonly isDamaged?: true;
 }
 
 export type LogItem = LogEvent | LogGap;

@@ -2,10 +2,14 @@
 
 import { messageOf } from '../../../shared/errors.ts';
 import type { RestoreTarget } from '../restore/pending-restore.ts';
-import { hasKeyedJournal } from '../state/store/local/keyed-journal.ts';
+import { damageWarning, databaseFile } from '../state/store/damage.ts';
+import { eventCheck } from '../state/store/damaged-events.ts';
+import { readHighWaterMark, readOnlyMark } from '../state/store/local/high-water-mark.ts';
+import { fileName, hasKeyedJournal, lostWrites } from '../state/store/local/keyed-journal.ts';
 import { LmdbLoadError } from '../state/store/local/lmdb-library.ts';
-import { hasEmbeddedLog, LogInUseError, openExistingStore } from '../state/store/local/open.ts';
-import { PauseFile } from '../state/store/local/pause-file.ts';
+import { MarkedPause } from '../state/store/local/marked-pause.ts';
+import { hasEmbeddedLog, LogInUseError, logFileName, openExistingStore } from '../state/store/local/open.ts';
+import { PauseFile, pauseFileName } from '../state/store/local/pause-file.ts';
 import { withJournals } from '../state/store/local/scan-journals.ts';
 import { Database } from '../state/store/postgres/database.ts';
 import { exportDatabase, exportJournals } from '../state/store/snapshot/export.ts';
@@ -17,11 +21,12 @@ export type { SnapshotSink };
 /** Exports a site's schema, and returns the address of its server. */
 export async function exportFromDatabase(
   url: NonNullable<RestoreTarget['url']>,
-  site: string,
+  { site, log }: Pick<RestoreTarget, 'site' | 'log'>,
   sink: SnapshotSink,
 ): Promise<string> {
   await using database = await Database.create(url, site);
-  await exportDatabase(database, sink);
+  using damage = damageWarning(log);
+  await exportDatabase(database, eventCheck(databaseFile, damage), sink);
   return database.address;
 }
 
@@ -34,6 +39,8 @@ export interface DataDirExport {
   readonly whyNoEvents: string | undefined;
   /** True if a running provisioner has the store open, so that the export is current. */
   readonly isInUse: boolean;
+  /** Set if the keyed store has lost acknowledged writes. */
+  readonly loss: string | undefined;
 }
 
 /**
@@ -57,9 +64,13 @@ export async function exportFromDataDir(
   });
   try {
     // The journals are only appended to or replaced, so they can be read without the log's lock.
-    const pause = new PauseFile(dataDir);
-    await withJournals(store, progress, (journals) => exportJournals({ log, pause }, journals, sink));
-    return { whyNoEvents, isInUse };
+    const mark = await readHighWaterMark(dataDir);
+    const pause = await MarkedPause.open(new PauseFile(dataDir), readOnlyMark(mark, pauseFileName));
+    using damage = damageWarning(store.log);
+    return await withJournals(store, progress, async (journals) => {
+      await exportJournals({ log, pause, check: eventCheck(logFileName, damage) }, journals, sink);
+      return { whyNoEvents, isInUse, loss: journals.isBehind ? `${fileName} ${lostWrites}` : undefined };
+    });
   } finally {
     await log?.close();
   }

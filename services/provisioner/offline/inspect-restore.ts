@@ -4,7 +4,8 @@ import { warningsTo } from '../../../shared/process/config-check.ts';
 import { bindingSchema } from '../identity/bindings/bindings.ts';
 import { allPartitions } from '../model/partition.ts';
 import { loadPendingRestore } from '../restore/pending-restore.ts';
-import { openStores, type Stores } from '../startup/open-stores.ts';
+import { openStores } from '../startup/open-stores.ts';
+import type { Stores } from '../startup/stores.ts';
 import { loadLmdb } from '../state/store/local/lmdb-library.ts';
 import {
   attempt,

@@ -7,8 +7,9 @@ import { type Revocation, revocationSchema } from '../operator/revocations.ts';
 import type { RestoreTarget } from '../restore/pending-restore.ts';
 import type { KeyedRow } from '../state/store/keyed-rows.ts';
 import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.ts';
-import { isIntact, parseLine, readLines } from '../state/store/local/journal-file.ts';
-import { checkLine, type Entry, fileName } from '../state/store/local/keyed-journal.ts';
+import { readHighWaterMark, readOnlyMark } from '../state/store/local/high-water-mark.ts';
+import { isIntact, LineCounter, parseLine, readLines } from '../state/store/local/journal-lines.ts';
+import { checkLine, type Entry, fileName, lostWritesError } from '../state/store/local/keyed-journal.ts';
 import { readMarkedLogId } from '../state/store/local/open.ts';
 import { Database, DatabaseError } from '../state/store/postgres/database.ts';
 import { readVerifiedLogId } from '../state/store/postgres/verify-head.ts';
@@ -71,10 +72,11 @@ export async function readStoredRevocations({
 async function readDataDir(dataDir: string): Promise<Contents | undefined> {
   const path = join(dataDir, fileName);
   const rows: Row[] = [];
-  let number = 0;
+  const counter = new LineCounter(readOnlyMark(await readHighWaterMark(dataDir), fileName));
   for await (const lines of readLines(path)) {
     for (const line of lines) {
-      number += 1;
+      if (!counter.count(line)) break;
+      const number = counter.lines;
       // A damaged line may have been a revocation.
       if (number > 1 && isIntact(line) && !wantedLine.test(line.toString('latin1', 0, headBytes))) continue;
       const change = parseLine(line) as Entry | undefined;
@@ -82,8 +84,9 @@ async function readDataDir(dataDir: string): Promise<Contents | undefined> {
       if ('entry' in change && change.entry !== undefined && 'value' in change.entry) rows.push(change.entry);
     }
   }
+  if (counter.isBehind) throw lostWritesError(dataDir);
   // The first line has only the format.
-  return number > 1 ? { rows, logId: await readMarkedLogId(dataDir) } : undefined;
+  return counter.lines > 1 ? { rows, logId: await readMarkedLogId(dataDir) } : undefined;
 }
 
 async function readDatabase(

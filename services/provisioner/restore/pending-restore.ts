@@ -14,6 +14,7 @@ import type { Secret } from '../../../shared/trust/secret.ts';
 import { newRow } from '../state/store/keyed-rows.ts';
 import { type SiteKey, siteSpace } from '../state/store/keyed-store.ts';
 import { prepareDataDir } from '../state/store/local/data-dir.ts';
+import { hasWritten } from '../state/store/local/keyed-scan.ts';
 import type { OpenOptions } from '../state/store/local/open.ts';
 import { withJournals } from '../state/store/local/scan-journals.ts';
 import { Database, DatabaseError, type Queryable } from '../state/store/postgres/database.ts';
@@ -178,8 +179,13 @@ function sourceOf(restore: PendingRestore, old?: StoreReader): ImportSource {
   };
 }
 
-async function intoDataDir(target: BuildOptions, restore: PendingRestore): Promise<Restored> {
+async function intoDataDir(target: BuildOptions, restore: PendingRestore): Promise<Restored | undefined> {
   const { dataDir } = target;
+  // Otherwise the loss of the marker would load the backup again, over all later changes.
+  if (await hasWritten(dataDir, { space: siteSpace, key: restoreIdKey, value: JSON.stringify(restore.id) })) {
+    await writeFile(join(dataDir, restoreMarker), restore.id).catch(() => {});
+    return undefined;
+  }
   const isNew = !existsSync(dataDir);
   try {
     await withOldStores(target, async (isUsed) => {

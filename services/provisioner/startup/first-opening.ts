@@ -9,7 +9,7 @@ import type { ProvisionerConfig } from '../config.ts';
 import { hasNodeKeyBinding } from '../identity/bindings/bindings.ts';
 import type { EnrolmentSwitch } from '../identity/bindings/enrolment-switch.ts';
 import { markAsRun } from '../state/store/local/run-marker.ts';
-import type { Stores } from './open-stores.ts';
+import type { Stores } from './stores.ts';
 
 const pageSize = 1_000;
 

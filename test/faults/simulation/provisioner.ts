@@ -201,6 +201,7 @@ export class SimulatedProvisioner {
             storage?.append(event, instance, clock.now());
           },
           hasUnwritten: false,
+          appendGap: () => {},
           status: { logId: '', first: 0, last: 0, uncommittedBytes: 0, failing: false, error: '', lost: 0 },
         },
         pauseStore,

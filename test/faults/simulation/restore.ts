@@ -65,7 +65,13 @@ export async function restoreStores(
 async function writeRequest(folder: string, { keyedStore, storage }: Stores): Promise<void> {
   writeFileSync(join(folder, pendingFiles.request), JSON.stringify({ id: 'simulated', force: true }));
   await exportEmbedded(
-    { log: storage.forExport(), keyed: keyedStore, records: storage.records, pause: new MemoryPauseStore() },
+    {
+      log: storage.forExport(),
+      keyed: keyedStore,
+      records: storage.records,
+      pause: new MemoryPauseStore(),
+      check: (item) => item,
+    },
     async (bytes) => appendFileSync(join(folder, pendingFiles.snapshot), bytes),
   );
 }

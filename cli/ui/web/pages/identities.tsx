@@ -44,7 +44,7 @@ export function IdentitiesPage({ query, hasNodeKeys, onAction }: IdentitiesPageP
                 <strong>Enrolment is closed</strong>{' '}
                 {data.storeIsNew
                   ? 'because the store is new, so no machine can take a name.'
-                  : 'after a restore or a failover, so no new machine can take a name.'}
+                  : 'after a restore, a failover or damage to the store, so no new machine can take a name.'}
               </p>
               <div class="buttons">
                 <Action prompt={openEnrolmentPrompt} onAction={onAction} />

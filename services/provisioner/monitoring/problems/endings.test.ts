@@ -92,6 +92,7 @@ describe('a problem', () => {
     OPERATOR_EXPIRY: expiredOperator,
     NODE_CREDENTIALS: { nodes: { EXPIRING: 0, EXPIRED: 1 } },
     STORE_UNWRITABLE: { storeProbe: { error: 'full' } },
+    STORE_DAMAGED: { damage: { list: () => [{ file: 'nodes.journal', message: 'damaged' }] } },
     SIGNER_UNAVAILABLE: { credentials: [{ name: 'certificates.vault', problem: 'sealed' }] },
     FILE_INVALID: {
       credentials: [

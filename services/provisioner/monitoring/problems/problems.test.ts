@@ -29,6 +29,7 @@ test.each([
     { credentials: [{ name: 'certificates.ca_cert', expiresAt: 1, problem: 'expired' }] },
   ],
   ['STORE_UNWRITABLE', 'CRITICAL', { records: { storeError: 'full' }, storeProbe: { error: 'full' } }],
+  ['STORE_DAMAGED', 'WARNING', { damage: { list: () => [{ file: 'nodes.journal', message: 'rebuilt' }] } }],
   ['PROFILES_INVALID', 'WARNING', { profiles: { status: { problem: 'private reply' } } }],
   [
     'SECRET_MISSING',
@@ -119,4 +120,14 @@ test.each<[Partial<SizeSources>, string[]]>([
 ])('with the sizes %j, warns of the limits %j', (changes, expected) => {
   const problems = problemsOf({ sizes: sizeLimits({ ...roomy, ...changes }) });
   expect(problems.map(({ severity, subject }) => `${severity} ${subject}`)).toEqual(expected);
+});
+
+test('the damage that has closed enrolment is critical until the site is opened, and is not called a failover', () => {
+  const damage = { list: () => [], causeOfRestore: { file: 'events/data.mdb', message: 'was damaged' } };
+  const problems = problemsOf({ damage, enrolmentClosure: 'RESTORED' });
+  expect(problems).toMatchObject([
+    { kind: 'STORE_DAMAGED', severity: 'CRITICAL', subject: 'events/data.mdb' },
+    { kind: 'ENROLMENT_CLOSED', message: expect.stringContaining('damaged') },
+  ]);
+  expect(problemsOf({ damage })).toEqual([]);
 });

@@ -19,6 +19,7 @@ import type { ListedOperator } from '../../model/operator-certificate.ts';
 import type { SiteProblem } from '../../model/problem.ts';
 import type { EventStore } from '../../state/events/log/event-store.ts';
 import type { NodeRecords } from '../../state/records/node-records.ts';
+import type { DamageList } from '../../state/store/damage.ts';
 import type { DatabaseHealth } from '../../state/store/database-health.ts';
 import type { CredentialState, StaleFile } from '../status/credentials.ts';
 import type { Webhooks } from '../webhooks/webhooks.ts';
@@ -29,6 +30,7 @@ import type { SizeLimit } from './size-limits.ts';
 export interface PolledSources {
   readonly expiries?: { readonly validities: readonly Validity[]; readonly invalid: readonly StaleFile[] };
   readonly storeProbe?: { readonly error: string | undefined };
+  readonly damage?: Pick<DamageList, 'list' | 'causeOfRestore'>;
   readonly peerSettings?: Pick<PeerSettings, 'differences'>;
   readonly backups?: { readonly whyOverdue: string | undefined };
   readonly secretsKey?: { readonly message: string; readonly advice: string } | undefined;
@@ -105,6 +107,7 @@ export function findProblems(sources: ProblemSources, now: number): FoundProblem
     ...problem('LEASE_LAPSED', 'cluster', !outage && membership?.suspendedReason, blocking),
     ...discoveryProblems(sources),
     ...storeProblems(sources),
+    ...damageProblems(sources),
     ...credentialProblems(sources, now),
     ...operatorProblems(sources, now),
     ...nodeProblems(sources),
@@ -158,6 +161,22 @@ function storeProblems({
     stalled && `webhooks are stalled: ${stalled.cursor.lastError}`,
   ];
   return problem('STORE_UNWRITABLE', database ? 'database' : 'data_dir', errors.filter(Boolean).join('; '));
+}
+
+/** The damage that has closed enrolment is listed until a person opens the site. */
+function damageProblems({ damage, enrolmentClosure }: ProblemSources): FoundProblem[] {
+  const cause = enrolmentClosure === undefined ? undefined : damage?.causeOfRestore;
+  const untilOpened = {
+    severity: 'CRITICAL',
+    advice:
+      'Check the disk, and what else writes to `data_dir`. Then restore a backup, or run `slipway identity open`.',
+  } as const;
+  return [
+    ...(cause === undefined
+      ? []
+      : problem('STORE_DAMAGED', cause.file, `${cause.message}; the store counts as restored`, untilOpened)),
+    ...(damage?.list() ?? []).flatMap(({ file, message }) => problem('STORE_DAMAGED', file, message)),
+  ];
 }
 
 function credentialProblems(
@@ -240,9 +259,13 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
   ];
 }
 
-function enrolmentProblems({ enrolmentClosure: closure }: ProblemSources): FoundProblem[] {
+function enrolmentProblems({ enrolmentClosure: closure, damage }: ProblemSources): FoundProblem[] {
   if (closure === undefined) return [];
-  return problem('ENROLMENT_CLOSED', 'enrolment', enrolmentClosures[closure], {
+  const isDamaged = damage?.causeOfRestore !== undefined;
+  const message = isDamaged
+    ? 'enrolment is closed, because the store was damaged'
+    : enrolmentClosures[closure];
+  return problem('ENROLMENT_CLOSED', 'enrolment', message, {
     ...(isEmptyStore(closure) && asAdvice(emptyStoreAdvice[closure])),
     ...(closure === 'NEW' && firstStep),
   });

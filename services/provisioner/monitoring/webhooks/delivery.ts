@@ -13,7 +13,7 @@ import type { ClaimedCursor, WebhookStore } from '../../state/store/webhook-stor
 import type { CloudEvent } from './cloud-events.ts';
 import { type Message, type MessageSource, type NextMessage, nextMessage } from './next-message.ts';
 import { nextSummary } from './next-summary.ts';
-import type { Sender, SendResult } from './sender.ts';
+import type { Sender, SendFailure, SendResult } from './sender.ts';
 import type { SlackRepeats } from './slack-repeats.ts';
 
 export interface DeliveryObserver {
@@ -50,6 +50,12 @@ const backoff = { initialMs: 500, maxMs: 60_000 } as const;
 /** With these statuses, the receiver refuses the content, so it has not processed the batch. */
 const rejectionStatuses = [400, 413, 422];
 
+/** The receiver, or a proxy in front of it, has run out of time. */
+const timeoutStatuses = [408, 504];
+
+/** A receiver can also end a long request with an error, or by closing the connection. */
+const maxFailuresOfBatch = 3;
+
 /** The shortest wait before a summary, so that events that occur together share it. */
 const gatherMs = 2_000;
 
@@ -62,11 +68,14 @@ export class Delivery {
   #interrupt = new AbortController();
   /** The number of events of a split batch that are still to be sent, one per request. */
   #singles = 0;
+  /** The size of the next batch. It halves if a batch may be too large, and doubles after a quick response. */
+  #batchSize: number;
 
   constructor(options: DeliveryOptions, claimed: ClaimedCursor) {
     this.#options = options;
     this.#stored = claimed;
     this.#cursor = claimed.cursor;
+    this.#batchSize = options.settings.batch;
   }
 
   get cursor(): WebhookCursor {
@@ -123,7 +132,7 @@ export class Delivery {
     const { start, message } =
       settings.format === 'slack'
         ? await this.#summaryWhenDue(signal)
-        : await nextMessage(source, this.#cursor, this.#singles > 0 ? 1 : settings.batch);
+        : await nextMessage(source, this.#cursor, this.#singles > 0 ? 1 : this.#batchSize);
     if (message === undefined) {
       this.#update({ ...start, ...nothingPending });
       this.#skip?.finish({ kind: 'NOT_FAILING' });
@@ -158,7 +167,7 @@ export class Delivery {
     return time === undefined ? this.#cursor.pendingSince || this.#options.clock.now() : Date.parse(time);
   }
 
-  /** Returns when the message has been delivered, skipped or split. */
+  /** Returns when the message has been delivered or skipped, or must be sent in smaller parts. */
   async #settle(message: Message, signal: AbortSignal): Promise<void> {
     const { sender, observer, clock } = this.#options;
     const isBatch = message.events.length > 1;
@@ -169,22 +178,36 @@ export class Delivery {
       this.#interrupt = new AbortController();
       const interrupted = this.#interrupt.signal;
       try {
+        const startedAt = clock.monotonic();
         const result = await sender.send(message.events, interrupted);
         observer.attempted(result);
-        if (result.delivered) return this.#delivered(message);
+        if (result.delivered) return this.#delivered(message, clock.monotonic() - startedAt);
         const delayMs = this.#failed(result.error, result.retryAfterMs ?? 0);
         await this.#save();
         if (this.#skip !== undefined) continue;
         await sleep(clock, delayMs, interrupted);
         if (isBatch && rejectionStatuses.includes(result.status)) return this.#split(message);
+        if (isBatch && this.#mayBeTooLarge(result)) {
+          this.#batchSize = Math.ceil(message.events.length / 2);
+          return;
+        }
       } catch (error) {
         if (error !== interrupted.reason) throw error;
       }
     }
   }
 
-  #delivered(message: Message): void {
-    const { observer, repeats, clock, log } = this.#options;
+  #mayBeTooLarge({ status, isTimeout }: SendFailure): boolean {
+    return (
+      isTimeout === true || timeoutStatuses.includes(status) || this.#cursor.failures >= maxFailuresOfBatch
+    );
+  }
+
+  #delivered(message: Message, durationMs: number): void {
+    const { settings, observer, repeats, clock, log } = this.#options;
+    // Twice as many events would then take at most half of the timeout.
+    const isQuick = message.events.length >= this.#batchSize && durationMs < settings.timeout / 4;
+    if (isQuick) this.#batchSize = Math.min(2 * this.#batchSize, settings.batch);
     const { failures } = this.#cursor;
     if (failures > 0) log.info({ event: 'webhook_recovered', failures }, 'the receiver accepts events again');
     this.#advance(message);

@@ -14,16 +14,18 @@ import { readHeaders } from './headers.ts';
 import { readKeys, SecretFileError, signatureHeaders } from './signing.ts';
 import { literal } from './slack-literal.ts';
 
-export type SendResult =
-  | { readonly delivered: true; readonly status: number }
-  | {
-      readonly delivered: false;
-      /** 0 if there was no response. */
-      readonly status: number;
-      /** Safe to print: it has no control characters, no part of the URL and no header value. */
-      readonly error: string;
-      readonly retryAfterMs?: number;
-    };
+export interface SendFailure {
+  readonly delivered: false;
+  /** 0 if there was no response. */
+  readonly status: number;
+  /** Safe to print: it has no control characters, no part of the URL and no header value. */
+  readonly error: string;
+  readonly retryAfterMs?: number;
+  /** True if the webhook's `timeout` ended the request. */
+  readonly isTimeout?: boolean;
+}
+
+export type SendResult = { readonly delivered: true; readonly status: number } | SendFailure;
 
 export interface Sender {
   /** Rejects only with the signal's reason. */
@@ -82,8 +84,13 @@ export class HttpSender implements Sender {
       return this.#resultOf(response, () => excerptOf(text, this.#url, keys, Object.values(headers)));
     } catch (error) {
       signal.throwIfAborted();
-      const why = limit.signal.aborted ? `no response within ${formatDuration(timeout)}` : explain(error);
-      return { delivered: false, status: 0, error: why };
+      if (!limit.signal.aborted) return { delivered: false, status: 0, error: explain(error) };
+      return {
+        delivered: false,
+        status: 0,
+        error: `no response within ${formatDuration(timeout)}`,
+        isTimeout: true,
+      };
     } finally {
       timer.cancel();
       signal.removeEventListener('abort', abort);

@@ -158,7 +158,7 @@ export function createWork(
     },
     eventLog: {
       hasUnwritten: () => eventLog.hasUnwritten,
-      appendGap: () => eventLog.appendGap?.(),
+      appendGap: () => eventLog.appendGap(),
     },
     canWork: () => fitness.canWork(),
     refreshPause: () => pause.refresh(),

@@ -1,6 +1,7 @@
 // The storage interface of the event log.
 
 import type { Order } from '../../model/log-reader.ts';
+import type { CheckItem } from './damaged-events.ts';
 import { type LogRecord, lastOf, type StoredRecord } from './record.ts';
 
 /** An atomic change to the log. */
@@ -44,12 +45,12 @@ export interface LogStore {
 }
 
 /** Yields the retained records up to a sequence number, in batches that are not empty. */
-export function* readBatches(log: LogStore, last: number): Generator<StoredRecord[]> {
+export function* readBatches(log: LogStore, last: number, check: CheckItem): Generator<StoredRecord[]> {
   for (let after = log.removed; after < last;) {
     const records = log.read(after + 1, 2_000).filter(({ item }) => lastOf(item) <= last);
     const newest = records.at(-1);
     if (newest === undefined) return;
-    yield records;
+    yield records.map(({ at, item }) => ({ at, item: check(item) }));
     after = lastOf(newest.item);
   }
 }

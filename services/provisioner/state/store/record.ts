@@ -8,7 +8,7 @@
 // the type, identity, run ID, outcome and configuration digest, separated by NUL.
 
 import type { ProvisioningEvent } from '../../model/event.ts';
-import type { EventHeader, LogItem } from '../../model/log-reader.ts';
+import type { EventHeader, LogGap, LogItem } from '../../model/log-reader.ts';
 
 /** An encoded event, ready to be written. */
 export interface EventRecord {
@@ -59,8 +59,7 @@ export function eventRecord(
   header: EventHeader,
   bytes: Uint8Array,
 ): EventRecord {
-  const { type, identity, runId, outcome, configurationDigest = '' } = header;
-  const text = [type, identity, runId, outcome, configurationDigest].join(separator);
+  const text = headerText(header);
   const length = Buffer.byteLength(text);
   const value = Buffer.allocUnsafe(offsets.header + length + bytes.length);
   value.writeUInt8(kinds.event, 0);
@@ -68,7 +67,18 @@ export function eventRecord(
   value.writeUInt16BE(length, offsets.headerLength);
   value.write(text, offsets.header);
   value.set(bytes, offsets.header + length);
-  return { kind: 'EVENT', sequence, identity, value };
+  return { kind: 'EVENT', sequence, identity: header.identity, value };
+}
+
+/** Returns the header as it is stored. */
+export function headerText({
+  type,
+  identity,
+  runId,
+  outcome,
+  configurationDigest = '',
+}: EventHeader): string {
+  return [type, identity, runId, outcome, configurationDigest].join(separator);
 }
 
 /** Encodes a decoded record again. */
@@ -127,6 +137,11 @@ function readGap(first: number, record: Buffer): StoredRecord {
   if (!Number.isSafeInteger(last) || last < first)
     throw new RecordError(`gap ${first} ends before it begins`);
   return { at: record.readDoubleBE(offsets.at), item: { kind: 'GAP', first, last, reason: 'WRITE_FAILED' } };
+}
+
+/** Returns the gap that readers receive in place of a damaged record. */
+export function damageGap(sequence: number): LogGap {
+  return { kind: 'GAP', first: sequence, last: sequence, reason: 'WRITE_FAILED', isDamaged: true };
 }
 
 /** Returns the first sequence number that a record covers. */

@@ -7,6 +7,7 @@ import { messageOf } from '../../../../../shared/errors.ts';
 import type { ProvisioningEvent } from '../../../model/event.ts';
 import type { LogEvent, LogItem, ReadRange } from '../../../model/log-reader.ts';
 import type { Runtime } from '../../../model/runtime.ts';
+import type { CheckItem } from '../../store/damaged-events.ts';
 import { type LogStore, StoreError } from '../../store/log-store.ts';
 import { type EventRecord, eventRecord, firstOf, lastOf, type StoredRecord } from '../../store/record.ts';
 import type { EventStore } from './event-store.ts';
@@ -34,6 +35,8 @@ export type EncodeEvent = (event: ProvisioningEvent, envelope: Envelope) => Uint
 export interface EventLogOptions extends Pick<Runtime, 'clock' | 'log'> {
   readonly store: LogStore;
   readonly encode: EncodeEvent;
+  /** Applied to everything that readers receive. */
+  readonly check?: CheckItem;
   readonly retention: RetentionLimits;
   /** The size limit of the write buffer. */
   readonly maxPendingBytes?: number;
@@ -79,6 +82,7 @@ export class EventLog implements EventStore {
   #flushing: Promise<void> | undefined;
   #timer: Timer | undefined;
   #closed = false;
+  #closing: Promise<void> | undefined;
 
   constructor(options: EventLogOptions) {
     const {
@@ -141,6 +145,13 @@ export class EventLog implements EventStore {
     if (this.#error === undefined) this.#wake();
   }
 
+  appendGap(): void {
+    if (this.#closed) return;
+    this.#lastAssigned += 1;
+    this.#pending.lose(this.#lastAssigned, this.#now);
+    if (this.#error === undefined) this.#wake();
+  }
+
   async flush(): Promise<void> {
     if (this.#last === this.#lastAssigned) return;
     if (this.#closed) throw new StoreError('the event log is closed');
@@ -151,11 +162,13 @@ export class EventLog implements EventStore {
   async refresh(): Promise<void> {}
 
   async read(after: number, max: number): Promise<LogItem[]> {
-    return readItems(this.#store, { after, max, first: this.#first, last: this.#last });
+    return this.#checked(readItems(this.#store, { after, max, first: this.#first, last: this.#last }));
   }
 
   async readOf(identity: string, range: ReadRange): Promise<LogItem[]> {
-    return readTimeline(this.#store, identity, range, { first: this.#oldest, last: this.#last });
+    return this.#checked(
+      readTimeline(this.#store, identity, range, { first: this.#oldest, last: this.#last }),
+    );
   }
 
   /** The oldest readable sequence number. The store hides removed records before the commit updates `#first`. */
@@ -166,10 +179,15 @@ export class EventLog implements EventStore {
 
   async newest(identity: string, max: number): Promise<LogEvent[]> {
     const span = { order: 'NEWEST_FIRST', from: Number.MAX_SAFE_INTEGER, max } as const;
-    return [...this.#store.numbers(identity, span)].flatMap((number) => {
-      const record = this.#store.record(number);
-      return record?.item.kind === 'EVENT' ? record.item : [];
-    });
+    const items = [...this.#store.numbers(identity, span)].flatMap(
+      (number) => this.#store.record(number)?.item ?? [],
+    );
+    return this.#checked(items).filter((item) => item.kind === 'EVENT');
+  }
+
+  #checked(items: LogItem[]): LogItem[] {
+    const { check } = this.#options;
+    return check === undefined ? items : items.map(check);
   }
 
   onCommitted(listener: () => void): () => void {
@@ -177,7 +195,13 @@ export class EventLog implements EventStore {
     return () => this.#listeners.delete(listener);
   }
 
-  async close(): Promise<void> {
+  close(): Promise<void> {
+    this.#closing ??= this.drain().then(() => this.#store.close());
+    return this.#closing;
+  }
+
+  /** Writes the buffered events and accepts no more, but leaves the store open. */
+  async drain(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
     this.#timer?.cancel();
@@ -192,7 +216,6 @@ export class EventLog implements EventStore {
         'the event log was closed with unwritten events, which are lost',
       );
     }
-    await this.#store.close();
   }
 
   get #now(): Moment {

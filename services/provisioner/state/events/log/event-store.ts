@@ -10,8 +10,8 @@ export interface EventStore extends EventSink, EventLogReader {
   readonly status: EventLogStatus;
   /** True while an event or a gap is buffered. `status.uncommittedBytes` leaves out the gaps. */
   readonly hasUnwritten: boolean;
-  /** Only in a shared log: records a gap after the events that were published so far. */
-  appendGap?(): void;
+  /** Records a gap for an unknown number of lost events, after the events that were published so far. */
+  appendGap(): void;
   /** Returns a node's latest events, newest first. In a database outage, it waits for the database. */
   newest(identity: string, max: number): Promise<readonly LogEvent[]>;
   /**

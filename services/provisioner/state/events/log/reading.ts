@@ -14,7 +14,6 @@ export interface ItemRange {
   readonly last: number;
 }
 
-/** @throws RecordError if the log is damaged */
 export function readItems(store: Pick<LogStore, 'read'>, { after, max, first, last }: ItemRange): LogItem[] {
   if (after >= last || max < 1) return [];
   const items = store

@@ -23,7 +23,7 @@ export class Retention {
   constructor(store: LogStore, limits: RetentionLimits, clock: Clock) {
     this.#store = store;
     this.#limits = limits;
-    this.#clock = new RetentionClock(clock, limits.maxAgeMs, store.read(store.last, 1)[0]?.at);
+    this.#clock = new RetentionClock(clock, limits.maxAgeMs, store.read(store.last, 1)[0]?.at || undefined);
   }
 
   /**

@@ -138,7 +138,7 @@ export class SharedEventLog implements EventStore {
         }
       }
     });
-    return records.flatMap(({ item }) => (item.kind === 'EVENT' ? item : []));
+    return this.#checked(records).filter((item) => item.kind === 'EVENT');
   }
 
   onCommitted(listener: () => void): () => void {
@@ -161,7 +161,11 @@ export class SharedEventLog implements EventStore {
       return read().finally(() => this.#notify());
     });
     if (logId !== this.logId) throw new StoreError('the event log was replaced during the read');
-    return records.map(({ item }) => item);
+    return this.#checked(records);
+  }
+
+  #checked(records: readonly StoredRecord[]): LogItem[] {
+    return records.map(({ item }) => this.#options.check?.(item) ?? item);
   }
 
   async #readHead(): Promise<void> {

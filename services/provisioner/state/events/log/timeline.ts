@@ -12,7 +12,6 @@ export interface VisibleRange {
   readonly last: number;
 }
 
-/** @throws RecordError if the log is damaged */
 export function readTimeline(
   store: TimelineStore,
   identity: string,

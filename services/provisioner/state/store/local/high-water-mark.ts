@@ -1,82 +1,80 @@
-// Records the event log's last sequence number outside the log's folder, to detect a restored backup. A restored log
-// would otherwise reuse sequence numbers that subscribers have already seen.
+// Defines events.head, which records how far the event log and the other files of data_dir have been written.
+//
+// A mark moves only after a write is durable, so a file that is behind its mark has lost acknowledged writes. A crash
+// cannot cause that. For example, keyed.journal has position 41 after a revocation. If it has position 40 at the next
+// start, it was cut short or replaced by an older copy. If it has half of a 42nd line, that write was torn.
 
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
-import type { Clock, Timer } from '../../../../../shared/async/clock.ts';
-import { replaceFile } from '../../../../../shared/files/replace-file.ts';
-import type { EventLogReader } from '../../../model/log-reader.ts';
+import { parseCheckedJson, toCheckedJson } from './checked-json.ts';
 
-/** A lower bound on how far a log has been written. */
+/** A cluster member's mark has only the log's ID and sequence number. */
 export interface HighWaterMark {
   readonly logId: string;
   /** The sequence number of a committed event. */
   readonly last: number;
-  /** Identifies the folder that the log was in. Undefined in a cluster, and before 0.5.0. */
+  /** Identifies the folder that the log was in. Undefined before 0.5.0. */
   readonly copyId?: string | undefined;
+  /** True from a start until a stop that has written every event. Undefined before 0.8.0. */
+  readonly isOpen?: boolean | undefined;
+  /** The position of each file, by its name. Undefined before 0.8.0. */
+  readonly files?: Readonly<Record<string, number | undefined>> | undefined;
 }
 
-const fileName = 'events.head';
-/** The delay between a commit and the update of the mark. After a crash, the mark can be this far behind. */
-const delayMs = 2_000;
-
-const schema = z.object({ log_id: z.string(), last: z.int(), copy_id: z.string().optional() });
-
-/** Returns undefined if the file is missing or invalid. */
-export async function readHighWaterMark(dataDir: string): Promise<HighWaterMark | undefined> {
-  try {
-    const mark = schema.parse(JSON.parse(await readFile(join(dataDir, fileName), 'utf8')));
-    return { logId: mark.log_id, last: mark.last, copyId: mark.copy_id };
-  } catch {
-    return undefined;
-  }
+/** One file's part of the mark. */
+export interface FileMark {
+  /** The file's position before this start. Undefined if it is unknown. */
+  readonly reached: number | undefined;
+  /** True if the last stop was not clean, so that a write after `reached` may be torn. */
+  readonly wasOpen: boolean;
+  /** Records a position that is durable. After this resolves, only a power cut can lose it. Never rejects. */
+  set(position: number): Promise<void>;
+  /** Durably removes the position, before a change that does not increase it. Never rejects. */
+  withdraw(): Promise<void>;
+  /** @param what follows the file's name in the message */
+  report(what: string): void;
 }
 
-/** Keeps the mark of an open log up to date. Write errors are ignored, because the mark only matters for restores. */
-export class HighWaterMarkWriter {
-  readonly #path: string;
-  readonly #log: Pick<EventLogReader, 'logId' | 'last'>;
-  readonly #copyId: string | undefined;
-  readonly #unsubscribe: () => void;
-  #timer: Timer | undefined;
-  /** Serialises the writes. */
-  #writing: Promise<void> = Promise.resolve();
+export const markFile = 'events.head';
 
-  constructor(
-    dataDir: string,
-    log: Pick<EventLogReader, 'logId' | 'last' | 'onCommitted'>,
-    clock: Clock,
-    copyId?: string,
-  ) {
-    this.#path = join(dataDir, fileName);
-    this.#log = log;
-    this.#copyId = copyId;
-    // A copy must be detected even if this process commits nothing and is killed.
-    if (copyId !== undefined) this.#enqueueWrite();
-    this.#unsubscribe = log.onCommitted(() => {
-      this.#timer ??= clock.setTimer(delayMs, () => this.#enqueueWrite());
-    });
-  }
+/** The report of a file that is being written again from memory. */
+export const changedInUse =
+  'was deleted or changed while the provisioner was running, so the provisioner writes it again from memory';
 
-  /** Writes the final mark. Call this after the log is closed. */
-  close(): Promise<void> {
-    this.#unsubscribe();
-    this.#timer?.cancel();
-    this.#enqueueWrite();
-    return this.#writing;
-  }
+const schema = z.object({
+  log_id: z.string(),
+  last: z.int(),
+  copy_id: z.string().optional(),
+  open: z.boolean().optional(),
+  files: z.record(z.string(), z.int()).optional(),
+});
 
-  #enqueueWrite(): void {
-    this.#timer = undefined;
-    this.#writing = this.#writing.then(() => this.#write()).catch(() => {});
-  }
-
-  async #write(): Promise<void> {
-    const { logId, last } = this.#log;
-    await replaceFile(this.#path, `${JSON.stringify({ log_id: logId, last, copy_id: this.#copyId })}\n`, {
-      mode: 0o666,
-      isDurable: false,
-    });
-  }
+export function formatMark({ logId, last, copyId, isOpen, files }: HighWaterMark): string {
+  return toCheckedJson({ log_id: logId, last, copy_id: copyId, open: isOpen, files });
 }
+
+/** Returns undefined if the text is invalid. */
+export function parseMark(text: string): HighWaterMark | undefined {
+  const mark = parseCheckedJson(text, schema);
+  if (mark === undefined) return undefined;
+  return { logId: mark.log_id, last: mark.last, copyId: mark.copy_id, isOpen: mark.open, files: mark.files };
+}
+
+/** Returns undefined if the file is missing or invalid. Read it before the files that it describes. */
+export function readHighWaterMark(dataDir: string): Promise<HighWaterMark | undefined> {
+  return readFile(join(dataDir, markFile), 'utf8').then(parseMark, () => undefined);
+}
+
+/** Returns a file's mark for a command that only reads the file. */
+export function readOnlyMark(mark: HighWaterMark | undefined, file: string): FileMark {
+  return {
+    reached: mark?.files?.[file],
+    wasOpen: mark?.isOpen === true,
+    set: async () => {},
+    withdraw: async () => {},
+    report: () => {},
+  };
+}
+
+export const noMark: FileMark = readOnlyMark(undefined, '');

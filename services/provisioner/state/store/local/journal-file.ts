@@ -1,50 +1,69 @@
-// An append-only file that can be rewritten atomically. Each line is a CRC-32 in hex, a space and a JSON entry.
+// An append-only file that can be rewritten atomically, and that detects changes made by anything else.
 
-import { createReadStream } from 'node:fs';
+import { type BigIntStats, statSync } from 'node:fs';
 import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { crc32 } from 'node:zlib';
-import { errorCode } from '../../../../../shared/errors.ts';
-import { LineSplitter } from '../../../../../shared/files/chunks.ts';
 import { syncFolder, withStagedFile } from '../../../../../shared/files/replace-file.ts';
+import { changedInUse, type FileMark, noMark } from './high-water-mark.ts';
+import { formatLine, isIntact, LineCounter, parseLine, readLines } from './journal-lines.ts';
 
-const checksumLength = 8;
 /** Lines are serialised in chunks, so that a large write does not block the event loop. */
 const chunkLines = 500;
 
 /** Call `read` once before any write. Calls must not overlap. */
-export class JournalFile<Entry> {
+export class JournalFile<Entry extends object> extends LineCounter {
   readonly path: string;
-  /** The length of the complete lines. A crash or a failed write can leave a partial line after them. */
-  bytes = 0;
-  lines = 0;
   /** If true, `rewrite` must succeed before the next `append`. */
   needsRewrite = true;
+  /** The file as this process last saw it. */
+  #seen: BigIntStats | undefined;
 
-  constructor(path: string) {
+  constructor(path: string, mark: FileMark = noMark) {
+    super(mark);
     this.path = path;
   }
 
   /** Visits each complete line, with undefined for a damaged one. Lines count from 1. A missing file is empty. */
   async read(visit: (entry: Entry | undefined, line: number) => void): Promise<void> {
-    for await (const lines of readLines(this.path)) {
-      for (const line of lines) {
-        this.lines += 1;
-        this.bytes += line.length + 1;
-        visit(parseLine(line) as Entry | undefined, this.lines);
-      }
-    }
-    this.needsRewrite = this.lines === 0;
+    this.#seen = this.#stat();
+    for await (const lines of readLines(this.path))
+      for (const line of lines) if (this.count(line)) visit(parseLine(line) as Entry | undefined, this.lines);
+    this.needsRewrite = this.lines === 0 || this.isBehind;
+    // A process that was killed may have written lines without syncing them.
+    if (this.mark.wasOpen) await syncFolder(this.path);
+    if (!this.isBehind) await this.mark.set(this.position);
   }
 
-  /** Appends and syncs the entries. */
+  /** Sets `needsRewrite` and reports the damage if something else has changed the file. */
+  async check(): Promise<void> {
+    if (this.needsRewrite) return;
+    const found = this.#stat();
+    // The time alone proves nothing, because backup tools and network file systems also change it.
+    const isUnchanged =
+      found?.size === this.#seen?.size &&
+      (found?.mtimeNs === this.#seen?.mtimeNs || (await this.#isIntact()));
+    this.#seen = found;
+    if (isUnchanged) return;
+    this.needsRewrite = true;
+    this.mark.report(changedInUse);
+  }
+
+  /** Rewrites a damaged file, or removes a torn write. @param rewrite must call {@link rewrite} */
+  async repair(rewrite: () => Promise<void>): Promise<void> {
+    await this.check();
+    const isUnused = this.position === 0 && !this.isBehind;
+    if (this.needsRewrite && !isUnused) await rewrite();
+    else if (this.#isTorn) await this.append([]);
+  }
+
+  /** Appends and syncs the entries. Call {@link check} first. */
   async append(entries: readonly Entry[]): Promise<void> {
     const file = await open(this.path, 'r+').catch((error: unknown) => {
       this.needsRewrite = true;
       throw error;
     });
     try {
-      await file.truncate(this.bytes);
+      if (this.#isTorn) await file.truncate(this.bytes);
       this.bytes = await writeLines(file, this.bytes, entries);
       this.lines += entries.length;
     } catch (error) {
@@ -54,37 +73,48 @@ export class JournalFile<Entry> {
     } finally {
       // The lines are durable after the sync, so a failure to close must not report them as unwritten.
       await file.close().catch(() => {});
+      this.#seen = this.#stat();
     }
+    await this.mark.set(this.position);
   }
 
   /** Creates or replaces the file. A crash or a failure leaves either the old content or the new one. */
-  async rewrite(entries: readonly Entry[]): Promise<void> {
+  async rewrite([first, ...rest]: readonly Entry[]): Promise<void> {
+    const lines = rest.length + 1;
+    const offset = Math.max(this.position, this.mark.reached ?? 0) + 1 - lines;
     await withStagedFile(this.path, { mode: 0o600 }, async (file, commit) => {
-      const bytes = await writeLines(file, 0, entries);
+      const bytes = await writeLines(file, 0, [{ ...first, offset }, ...rest]);
       await commit();
       this.bytes = bytes;
-      this.lines = entries.length;
+      this.lines = lines;
+      this.offset = offset;
       // Until the folder is synced, a crash can undo the rename, and any later append with it.
       this.needsRewrite = true;
     });
+    this.#seen = this.#stat();
     await syncFolder(dirname(this.path));
     this.needsRewrite = false;
+    await this.mark.set(this.position);
+  }
+
+  get #isTorn(): boolean {
+    return Number(this.#seen?.size ?? 0) > this.bytes;
+  }
+
+  #stat(): BigIntStats | undefined {
+    return statSync(this.path, { bigint: true, throwIfNoEntry: false });
+  }
+
+  async #isIntact(): Promise<boolean> {
+    let intact = 0;
+    for await (const lines of readLines(this.path)) intact += lines.filter(isIntact).length;
+    return intact === this.lines;
   }
 }
 
 /** Adds entries to a journal that is still being built. The caller syncs the file after the last ones. */
 export async function extendJournal(path: string, entries: readonly unknown[]): Promise<void> {
   if (entries.length > 0) await appendFile(path, entries.map(formatLine).join(''));
-}
-
-/** Yields the complete lines, in batches. */
-export async function* readLines(path: string): AsyncGenerator<Buffer[]> {
-  const splitter = new LineSplitter();
-  try {
-    for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) yield splitter.push(chunk);
-  } catch (error) {
-    if (errorCode(error) !== 'ENOENT') throw error;
-  }
 }
 
 /** Writes and syncs the entries at an offset, and returns the offset after them. */
@@ -104,24 +134,4 @@ async function writeLines(file: FileHandle, offset: number, entries: readonly un
   }
   await file.datasync();
   return end;
-}
-
-function formatLine(entry: unknown): string {
-  const json = JSON.stringify(entry);
-  return `${checksumOf(json)} ${json}\n`;
-}
-
-/** Returns undefined if the line is damaged. */
-export function parseLine(line: Buffer): unknown {
-  return isIntact(line) ? JSON.parse(line.toString('utf8', checksumLength + 1)) : undefined;
-}
-
-/** Returns true if the line matches its checksum. */
-export function isIntact(line: Buffer): boolean {
-  const json = line.subarray(checksumLength + 1);
-  return json.length > 0 && line.toString('latin1', 0, checksumLength) === checksumOf(json);
-}
-
-function checksumOf(json: string | Buffer): string {
-  return crc32(json).toString(16).padStart(checksumLength, '0');
 }

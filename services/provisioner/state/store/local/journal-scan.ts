@@ -5,20 +5,19 @@ import { errorCode } from '../../../../../shared/errors.ts';
 import { LineSplitter, readRange } from '../../../../../shared/files/chunks.ts';
 import { StartError } from '../../../../../shared/process/start-error.ts';
 import type { ReportBytes } from '../transfer.ts';
-import { parseLine } from './journal-file.ts';
+import type { FileMark } from './high-water-mark.ts';
+import { LineCounter, parseLine } from './journal-lines.ts';
 
 /** Every pass sees the same lines, even if a running provisioner appends to the file or replaces it. */
-export class JournalScan<Entry> {
+export class JournalScan<Entry> extends LineCounter {
   readonly path: string;
-  /** The number and the length of the complete lines, after {@link read}. */
-  lines = 0;
-  bytes = 0;
   #file: FileHandle | undefined;
   #size = 0;
   /** By line number; 1 if the line is selected. */
   #selected = new Uint8Array();
 
-  constructor(path: string) {
+  constructor(path: string, mark: FileMark) {
+    super(mark);
     this.path = path;
   }
 
@@ -31,13 +30,8 @@ export class JournalScan<Entry> {
       throw error;
     }
     this.#size = (await this.#file.stat()).size;
-    for await (const lines of this.#readLines(report)) {
-      for (const line of lines) {
-        this.lines += 1;
-        this.bytes += line.length + 1;
-        visit(parseLine(line) as Entry | undefined, this.lines);
-      }
-    }
+    for await (const lines of this.#readLines(report))
+      for (const line of lines) if (this.count(line)) visit(parseLine(line) as Entry | undefined, this.lines);
     this.#selected = new Uint8Array(this.lines + 1);
   }
 

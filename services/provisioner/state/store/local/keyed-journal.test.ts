@@ -162,7 +162,6 @@ it('writes the file again if it was removed', async () => {
   const store = await open();
   await store.put('s', 'a', 1, claim(2));
   rmSync(path);
-  await expect(store.put('s', 'b', 1, claim(2))).rejects.toThrow('ENOENT');
   await store.put('s', 'b', 1, claim(2));
   expect(await stateOf(await open())).toEqual(['a', 'b', 2]);
 });

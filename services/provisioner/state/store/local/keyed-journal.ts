@@ -9,16 +9,20 @@ import type { Logger } from '../../../../../shared/telemetry/logger.ts';
 import type { KeyedContents, KeyedRow } from '../keyed-rows.ts';
 import { StoreError } from '../log-store.ts';
 import { describeWriteError } from './disk.ts';
+import { type FileMark, markFile, noMark } from './high-water-mark.ts';
 import { extendJournal, JournalFile } from './journal-file.ts';
 import { type KeyedChange, MemoryKeyedStore } from './memory-keyed-store.ts';
 
 /**
- * The JSON of one line, to which journal-file.ts adds a checksum. The first line is `{format}`. Each later line is one
+ * The JSON of one line, to which journal-lines.ts adds a checksum. The first line is `{format, offset}`. Each later line is one
  * transaction, which changes an entry, a counter or both. An incomplete last line is dropped with a warning.
  */
 export type Entry = { readonly format: number } | KeyedChange;
 
 export const fileName = 'keyed.journal';
+/** The damage of a journal that is behind its mark. */
+export const lostWrites =
+  'is missing, cut short or an older copy, so it lacks the latest names, secrets or revocations';
 const format = 1;
 /** A small file is not worth compacting. */
 const minObsoleteBytes = 256 * 1_024;
@@ -26,20 +30,18 @@ const minObsoleteBytes = 256 * 1_024;
 /**
  * Opens the journal, which the first write creates. The caller must hold the lock on data_dir.
  *
- * @param convert brings a row of an earlier release up to date. It changes only memory, so it works on a full disk.
  * @throws StartError if the file cannot be read, is damaged or has a later format
  */
 export async function openKeyedJournal(
   dataDir: string,
   log: Pick<Logger, 'warn'>,
-  convert?: (row: KeyedRow) => KeyedRow,
-): Promise<MemoryKeyedStore> {
+  mark: FileMark = noMark,
+): Promise<KeyedJournal> {
   const path = join(dataDir, fileName);
-  const journal = new KeyedJournal(path);
+  const journal = new KeyedJournal(path, mark);
   await journal.read(log).catch((error: unknown) => {
     throw readError(path, error);
   });
-  if (convert !== undefined) journal.convertRows(convert);
   return journal;
 }
 
@@ -50,7 +52,7 @@ export function hasKeyedJournal(dataDir: string): boolean {
 
 /** Writes a new journal. */
 export function createKeyedJournal(dataDir: string, contents: KeyedContents): Promise<void> {
-  return new JournalFile(join(dataDir, fileName)).rewrite(entriesOf(contents));
+  return new JournalFile<Entry>(join(dataDir, fileName)).rewrite(entriesOf(contents));
 }
 
 /** Adds to a journal that {@link createKeyedJournal} has begun, without syncing it. */
@@ -85,33 +87,52 @@ export function checkLine(path: string, entry: Entry | undefined, line: number):
 
 /** Warns about an incomplete last line of a file that has been read. @throws StartError if it is the only line */
 export function checkEnd(
-  { path, lines, bytes }: Pick<JournalFile<Entry>, 'path' | 'lines' | 'bytes'>,
+  { path, lines, bytes, isBehind }: Pick<JournalFile<Entry>, 'path' | 'lines' | 'bytes' | 'isBehind'>,
   log: Pick<Logger, 'warn'>,
 ): void {
   if (!existsSync(path)) return;
   // The file is created by a rename, so a crash cannot leave it without a complete line.
   if (lines === 0) throw damageError(path, 1);
-  if (statSync(path).size === bytes) return;
+  if (isBehind || statSync(path).size === bytes) return;
   log.warn(
     { event: 'keyed_journal_torn', path, line: lines + 1 },
     'dropped the incomplete last line of the keyed store, which a crash during a write can leave',
   );
 }
 
-function damageError(path: string, line: number): StartError {
+/** Returns the error for a journal that is behind its mark. */
+export function lostWritesError(dataDir: string): StartError {
   return new StartError(
-    `line ${line} of ${path} is damaged; restore the file from a backup, or remove ${line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records'}`,
+    `${join(dataDir, fileName)} ${lostWrites}; put the current file back, or restore a backup with "slipway restore". To continue without those changes, delete ${join(dataDir, markFile)}; the store then counts as restored`,
   );
 }
 
-class KeyedJournal extends MemoryKeyedStore {
+function damageError(path: string, line: number): StartError {
+  const removal =
+    line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records';
+  return new StartError(
+    `line ${line} of ${path} is damaged; restore a backup with "slipway restore", or remove ${removal}`,
+  );
+}
+
+export class KeyedJournal extends MemoryKeyedStore {
   readonly #file: JournalFile<Entry>;
   /** An estimate of the space that compaction would free. */
   #obsoleteBytes = 0;
 
-  constructor(path: string) {
+  constructor(path: string, mark: FileMark) {
     super();
-    this.#file = new JournalFile(path);
+    this.#file = new JournalFile(path, mark);
+  }
+
+  /** True if the file lacks acknowledged writes. The next write or repair accepts that loss. */
+  get isBehind(): boolean {
+    return this.#file.isBehind;
+  }
+
+  /** Writes the file again if it is damaged. Rejects if that fails. */
+  repair(): Promise<void> {
+    return this.betweenWrites(() => this.#file.repair(() => this.#compact()));
   }
 
   async read(log: Pick<Logger, 'warn'>): Promise<void> {
@@ -122,6 +143,7 @@ class KeyedJournal extends MemoryKeyedStore {
     checkEnd(this.#file, log);
   }
 
+  /** Brings the rows of an earlier release up to date. It changes only memory, so it works on a full disk. */
   convertRows(convert: (row: KeyedRow) => KeyedRow): void {
     for (const row of this.contents().rows) {
       const entry = convert(row);
@@ -143,6 +165,7 @@ class KeyedJournal extends MemoryKeyedStore {
   protected override async persist(changes: readonly KeyedChange[]): Promise<void> {
     const file = this.#file;
     try {
+      await file.check();
       if (file.needsRewrite || this.#obsoleteBytes > Math.max(file.bytes / 2, minObsoleteBytes))
         await this.#compact();
       await file.append(changes);

@@ -6,6 +6,8 @@ import type { KeyedRow } from '../keyed-rows.ts';
 import { callersSpace } from '../keyed-store.ts';
 import type { ReportBytes, StoreBatch } from '../transfer.ts';
 import { DigestTable } from './digest-table.ts';
+import { type HighWaterMark, readOnlyMark } from './high-water-mark.ts';
+import { parseLine, readLines } from './journal-lines.ts';
 import { JournalScan } from './journal-scan.ts';
 import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.ts';
 
@@ -38,8 +40,8 @@ class LatestLines {
 export class KeyedScan extends JournalScan<Entry> {
   readonly #counters = new Map<string, number>();
 
-  constructor(dataDir: string) {
-    super(join(dataDir, fileName));
+  constructor(dataDir: string, mark: HighWaterMark | undefined) {
+    super(join(dataDir, fileName), readOnlyMark(mark, fileName));
   }
 
   /** Finds the last line of each entry. @throws StartError */
@@ -71,7 +73,7 @@ export class KeyedScan extends JournalScan<Entry> {
 
 /** Returns true if the journal is damaged, or has any entry or counter apart from the provisioner's callers. */
 export async function hasKeyedData(dataDir: string): Promise<boolean> {
-  const scan = new KeyedScan(dataDir);
+  const scan = new KeyedScan(dataDir, undefined);
   const ignore = () => {};
   try {
     await scan.index({ log: { warn: ignore }, salvages: false }, ignore);
@@ -83,4 +85,19 @@ export async function hasKeyedData(dataDir: string): Promise<boolean> {
   } finally {
     await scan.close();
   }
+}
+
+/** Returns true if an intact line of the journal gives the entry this value. */
+export async function hasWritten(
+  dataDir: string,
+  { space, key, value }: Omit<KeyedRow, 'version'>,
+): Promise<boolean> {
+  const text = JSON.stringify(value);
+  for await (const lines of readLines(join(dataDir, fileName))) {
+    for (const line of lines.filter((each) => each.includes(text))) {
+      const { entry } = (parseLine(line) ?? {}) as { readonly entry?: KeyedRow };
+      if (entry?.space === space && entry.key === key && entry.value === value) return true;
+    }
+  }
+  return false;
 }

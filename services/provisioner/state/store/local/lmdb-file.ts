@@ -1,5 +1,7 @@
 // Opens the event log's LMDB environment, detects other processes that use it, and stores the log's origin.
 
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
 import { tryParseJson } from '../../../../../shared/json.ts';
 import { loadLmdb } from './lmdb-library.ts';
@@ -20,10 +22,15 @@ export interface Tables {
 /** The initial map size. It reserves address space, not memory, and grows if needed. */
 const mapBytes = 4 * 1024 ** 3;
 
+/** LMDB's files in the log's folder. */
+const fileNames = ['data.mdb', 'lock.mdb'];
+
 /** An open LMDB environment whose contents have not been validated. */
 export class LmdbFile {
   readonly folder: string;
   readonly root: RootDatabase<Buffer, string>;
+  /** The inode of each open file, by its path. */
+  readonly #inodes: ReadonlyMap<string, bigint | undefined>;
 
   /** @throws LmdbLoadError, or LMDB's error if the file is not an LMDB file */
   constructor(folder: string) {
@@ -32,6 +39,13 @@ export class LmdbFile {
     // Sync before a commit resolves, and make each explicit batch one transaction.
     const safety = { overlappingSync: false, eventTurnBatching: false } as const;
     this.root = open({ path: folder, noSubdir: false, encoding: 'binary', mapSize: mapBytes, ...safety });
+    const paths = fileNames.map((name) => join(folder, name));
+    this.#inodes = new Map(paths.map((path) => [path, inodeOf(path)]));
+  }
+
+  /** Returns the path of a file that has been deleted or replaced since it was opened. Writes to it still succeed. */
+  findUnlinked(): string | undefined {
+    return this.#inodes.keys().find((path) => inodeOf(path) !== this.#inodes.get(path));
   }
 
   /** Opens the event table and its per-node index, creating them if needed. */
@@ -41,12 +55,14 @@ export class LmdbFile {
     return { root: this.root, events, timelines };
   }
 
-  get extent(): Extent {
-    const { pageSize, lastPageNumber } = this.root.getStats() as {
+  /** The used part of the file, and the number of its last transaction. */
+  get extent(): Extent & { readonly transaction: number } {
+    const { pageSize, lastPageNumber, lastTxnId } = this.root.getStats() as {
       readonly pageSize: number;
       readonly lastPageNumber: number;
+      readonly lastTxnId: number;
     };
-    return { lastPage: lastPageNumber, pageBytes: pageSize };
+    return { lastPage: lastPageNumber, pageBytes: pageSize, transaction: lastTxnId };
   }
 
   /** True if nothing has been written to the file. */
@@ -93,6 +109,10 @@ export async function committed(batch: Promise<boolean>): Promise<void> {
     if (error instanceof Error && 'commitError' in error) await error.commitError;
     throw error;
   }
+}
+
+function inodeOf(path: string): bigint | undefined {
+  return statSync(path, { bigint: true, throwIfNoEntry: false })?.ino;
 }
 
 /** Counts the file's readers in all live processes, including this one. */

@@ -1,8 +1,14 @@
 // The LMDB implementation of LogStore.
 
+import { randomUUID } from 'node:crypto';
+import { statSync } from 'node:fs';
+import { join } from 'node:path';
+import { messageOf } from '../../../../../shared/errors.ts';
 import type { LogItem } from '../../../model/log-reader.ts';
+import type { Damage } from '../damage.ts';
 import { type Change, type LogStore, type NumberSpan, StoreError } from '../log-store.ts';
 import {
+  damageGap,
   firstOf,
   gapValue,
   type LogRecord,
@@ -13,13 +19,18 @@ import {
 } from '../record.ts';
 import { describeWriteError } from './disk.ts';
 import { committed, LmdbFile, type Tables, type TimelineKey } from './lmdb-file.ts';
+import type { LogOrigin } from './origin.ts';
 import { Preallocator } from './preallocator.ts';
 
 const present = Buffer.from([1]);
 
 export class LmdbStore implements LogStore {
-  readonly logId: string;
-  readonly #folder: string;
+  readonly folder: string;
+  /** Returns the text that each write stores as {@link storedMark}. */
+  currentMark: (() => string) | undefined;
+  /** The sequence numbers of the damaged events that the check before opening has found. */
+  damagedEvents: readonly number[] = [];
+  #logId: string;
   /** Undefined if the file is closed or must be reopened. */
   #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
   #removed: number;
@@ -33,24 +44,38 @@ export class LmdbStore implements LogStore {
   #lastSubmitted: number;
   /** True if `prepare` found the disk writable for the next write. */
   #isPrepared = false;
+  /** Lower bounds of the file's last transaction and of its size in bytes. */
+  #reached = { transaction: 0, bytes: 0 };
 
-  /** @throws RecordError if the first or last record is invalid */
   constructor(file: LmdbFile, logId: string) {
     const tables = file.tables();
-    this.logId = logId;
-    this.#folder = file.folder;
+    this.#logId = logId;
+    this.folder = file.folder;
     this.#opened = { file, tables };
     this.#preallocator = new Preallocator(file.folder);
     this.#removed = removedIn(tables);
     this.#last = this.#lastIn(tables);
     this.#lastSubmitted = this.#last;
-    this.read(this.#removed + 1, 1);
   }
 
   /** Opens an empty log whose first event will follow the sequence number `removed`. */
   static async startingAfter(removed: number, file: LmdbFile, logId: string): Promise<LmdbStore> {
     await committed(file.root.batch(() => file.root.put('removed', Buffer.from(String(removed)))));
     return new LmdbStore(file, logId);
+  }
+
+  get logId(): string {
+    return this.#logId;
+  }
+
+  /** Set if the log has its ID because the store was damaged. */
+  get damage(): Damage | undefined {
+    return this.#usable.file.readOrigin()?.damage;
+  }
+
+  /** The copy of the high-water mark. Empty if there is none. */
+  get storedMark(): string {
+    return this.#tables.root.get('mark')?.toString() ?? '';
   }
 
   get removed(): number {
@@ -72,7 +97,7 @@ export class LmdbStore implements LogStore {
 
   record(first: number): StoredRecord | undefined {
     const value = this.#tables.events.get(first);
-    return value && readRecord(first, value);
+    return value && readOrGap(first, value);
   }
 
   *numbers(identity: string, { order, from, max }: NumberSpan): Iterable<number> {
@@ -97,47 +122,72 @@ export class LmdbStore implements LogStore {
         await this.#reopen();
       }
       const { file, tables } = this.#usable;
-      const { extent } = file;
+      const extent = this.#checkedExtent(file);
       if (!isPrepared || !this.#preallocator.fits(extent, change))
         await this.#preallocator.reserve(extent, change);
       this.#mayBeBroken = true;
       if (newest !== undefined) this.#lastSubmitted = Math.max(this.#lastSubmitted, lastOf(newest));
-      await committed(tables.root.batch(() => put(tables, added, removed)));
+      await committed(tables.root.batch(() => put(tables, change, this.currentMark?.())));
       this.#mayBeBroken = false;
+      if (newest !== undefined) this.#reached.transaction = extent.transaction + 1;
     } catch (error) {
-      throw storeError(this.#folder, error);
+      throw storeError(this.folder, error);
     }
     this.#removed = endOf(removed) ?? this.#removed;
     if (newest !== undefined) this.#last = lastOf(newest);
   }
 
-  /**
-   * Reads every record and checks it against the per-node index.
-   *
-   * @throws RecordError if a record is missing or invalid
-   */
-  verify(): void {
+  /** Yields every record, and whether the per-node index has it. @throws RecordError if a record is missing */
+  *scan(): Generator<{ readonly item: LogItem; readonly isIndexed: boolean }> {
     const { events, timelines } = this.#tables;
     let at = this.#removed;
-    let inTimelines = 0;
     for (const { key, value } of events.getRange()) {
       if (key !== at + 1) throw new RecordError(`event ${at + 1} is missing`);
-      const { item } = readRecord(key, value);
+      const { item } = readOrGap(key, value);
       at = lastOf(item);
-      if (timelineOf(item) !== undefined) inTimelines += 1;
+      const indexKey = timelineOf(item);
+      yield { item, isIndexed: indexKey === undefined || timelines.doesExist(indexKey) };
     }
-    for (const { key } of timelines.getRange()) {
-      const sequence = Array.isArray(key) ? key[1] : 0;
-      if (sequence <= this.#removed || sequence > at)
-        throw new RecordError('the per-node index refers to an event that is not in the log');
-      inTimelines -= 1;
-    }
-    if (inTimelines !== 0) throw new RecordError('the per-node index does not match the events');
   }
 
   async close(): Promise<void> {
     await this.#preallocator.close();
     await this.#closeFile();
+  }
+
+  /** Gives the log a new ID, after which the store counts as restored. Call it before the log is read. */
+  async replaceId(damage: Damage | undefined): Promise<void> {
+    const { file } = this.#usable;
+    const origin = { ...file.readOrigin(), logId: randomUUID(), damage } as LogOrigin;
+    await file.writeOrigin(origin);
+    this.#logId = origin.logId;
+  }
+
+  /** Returns why the file at the log's path lacks its events, or undefined if it has them or the log is not open. */
+  findLoss(): string | undefined {
+    const file = this.#opened?.file;
+    if (file === undefined) return undefined;
+    const unlinked = file.findUnlinked();
+    if (unlinked !== undefined) return `${unlinked} was deleted or replaced; restart the provisioner`;
+    try {
+      this.#checkedExtent(file);
+      return undefined;
+    } catch (error) {
+      return messageOf(error);
+    }
+  }
+
+  /** @throws StoreError if the file has been cut short or overwritten with an older copy */
+  #checkedExtent(file: LmdbFile): LmdbFile['extent'] {
+    const path = join(this.folder, 'data.mdb');
+    const size = statSync(path, { throwIfNoEntry: false })?.size ?? this.#reached.bytes;
+    // Reading a page beyond the end of the file would crash the process.
+    const extent = size < this.#reached.bytes ? undefined : file.extent;
+    if (extent === undefined || extent.transaction < this.#reached.transaction)
+      throw new StoreError(`${path} was cut short or replaced by an older copy; restart the provisioner`);
+    const usedBytes = (extent.lastPage + 1) * extent.pageBytes;
+    this.#reached = { transaction: extent.transaction, bytes: Math.min(size, usedBytes) };
+    return extent;
   }
 
   async #closeFile(): Promise<void> {
@@ -147,7 +197,7 @@ export class LmdbStore implements LogStore {
   }
 
   get #usable(): { readonly file: LmdbFile; readonly tables: Tables } {
-    if (this.#opened === undefined) throw new StoreError(`${this.#folder} is not open`);
+    if (this.#opened === undefined) throw new StoreError(`${this.folder} is not open`);
     return this.#opened;
   }
 
@@ -172,9 +222,9 @@ export class LmdbStore implements LogStore {
    */
   async #reopen(): Promise<void> {
     await this.#closeFile();
-    const file = new LmdbFile(this.#folder);
+    const file = new LmdbFile(this.folder);
     try {
-      if (file.isOpenElsewhere()) throw new StoreError(`${this.#folder} is open in another process`);
+      if (file.isOpenElsewhere()) throw new StoreError(`${this.folder} is open in another process`);
       const tables = file.tables();
       this.#assertUnchanged(tables);
       this.#opened = { file, tables };
@@ -188,7 +238,7 @@ export class LmdbStore implements LogStore {
   #assertUnchanged(tables: Tables): void {
     const last = this.#lastIn(tables);
     if (last >= this.#last && last <= this.#lastSubmitted) return;
-    throw new StoreError(`${this.#folder} was changed by others; restart the provisioner`);
+    throw new StoreError(`${this.folder} was changed by others; restart the provisioner`);
   }
 
   #lastIn(tables: Tables): number {
@@ -198,14 +248,28 @@ export class LmdbStore implements LogStore {
 }
 
 function readRecords(entries: Iterable<{ key: number; value: Buffer }>): StoredRecord[] {
-  return Array.from(entries, ({ key, value }) => readRecord(key, value));
+  return Array.from(entries, ({ key, value }) => readOrGap(key, value));
+}
+
+function readOrGap(first: number, value: Buffer): StoredRecord {
+  try {
+    return readRecord(first, value);
+  } catch (error) {
+    if (!(error instanceof RecordError)) throw error;
+    // With this time, retention removes the record as soon as it is the oldest.
+    return { at: 0, item: damageGap(first) };
+  }
 }
 
 function removedIn({ root }: Tables): number {
   return Number(root.get('removed')?.toString() ?? 0);
 }
 
-function put({ root, events, timelines }: Tables, added: Change['added'], removed: Change['removed']): void {
+function put(
+  { root, events, timelines }: Tables,
+  { added, removed }: Change,
+  mark: string | undefined,
+): void {
   for (const { item } of removed) {
     ignore(events.remove(firstOf(item)));
     const key = timelineOf(item);
@@ -218,6 +282,7 @@ function put({ root, events, timelines }: Tables, added: Change['added'], remove
   }
   const end = endOf(removed);
   if (end !== undefined) ignore(root.put('removed', Buffer.from(String(end))));
+  if (mark !== undefined) ignore(root.put('mark', Buffer.from(mark)));
 }
 
 /** Returns the record's index key, or undefined if the event is not about a single node. */

@@ -89,6 +89,14 @@ export class MemoryKeyedStore implements KeyedStore<string> {
     };
   }
 
+  /** Runs a task between two batches, when memory has every durable write. */
+  protected betweenWrites(task: () => Promise<void>): Promise<void> {
+    if (this.#isClosed) return Promise.resolve();
+    const result = this.#writer.then(task);
+    this.#writer = result.catch(() => {});
+    return result;
+  }
+
   /** Makes a batch durable before it is applied. Calls do not overlap. */
   protected async persist(_changes: readonly KeyedChange[]): Promise<void> {}
 

@@ -4,17 +4,19 @@
 import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rename } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { messageOf } from '../../../../../shared/errors.ts';
+import { syncFolder } from '../../../../../shared/files/replace-file.ts';
 import { StartError } from '../../../../../shared/process/start-error.ts';
 import type { Runtime } from '../../../model/runtime.ts';
-import type { LogStore } from '../log-store.ts';
+import type { Damage } from '../damage.ts';
 import { copyIdOf } from './copy-id.ts';
 import { describeWriteError, isFull, makeLockFile, tryToWrite } from './disk.ts';
 import { appendMissingPages, checkFile } from './file-check.ts';
 import { type HighWaterMark, readHighWaterMark } from './high-water-mark.ts';
 import { inspect as inspectInChildProcess } from './inspection/inspect.ts';
 import type { InspectionResult } from './inspection/result.ts';
+import { hasKeyedJournal } from './keyed-journal.ts';
 import { LmdbFile } from './lmdb-file.ts';
 import { loadLmdb } from './lmdb-library.ts';
 import { LmdbStore } from './lmdb-store.ts';
@@ -33,15 +35,20 @@ export class LogInUseError extends StartError {}
 /** Whether a copy of the log's folder counts as a restored backup, or as the current log. */
 type CopyPolicy = 'RESTORED' | 'CURRENT';
 
+/** The log's file, relative to data_dir. */
+export const logFileName = 'events/data.mdb';
+
 /** Enough space for a new log and its first events. */
 export const newLogBytes = 256 * 1024;
 
 /** @throws StartError if another process has the log open, or it cannot be read or created */
-export async function openStore(options: OpenOptions): Promise<LogStore> {
+export async function openStore(options: OpenOptions): Promise<LmdbStore> {
   const { dataDir, log } = options;
   const folder = logFolderOf(dataDir);
+  const hasHadLog = hasKeyedJournal(dataDir) || (await readHighWaterMark(dataDir))?.copyId !== undefined;
+  let loss = hasHadLog ? logDamage('was missing or empty, so a new event log has begun') : undefined;
   try {
-    return await openIn(folder, options, 'RESTORED');
+    return await openIn(folder, options, 'RESTORED', loss);
   } catch (error) {
     if (error instanceof StartError) throw error;
     if (!isDamage(error)) throw openError(folder, error);
@@ -50,9 +57,10 @@ export async function openStore(options: OpenOptions): Promise<LogStore> {
       { event: 'event_log_quarantined', folder, aside, why: messageOf(error) },
       'the event log is unusable and was moved; creating a new log whose sequence numbers start at 1',
     );
+    loss = logDamage(`was damaged, so a new event log has begun; the old one is in ${basename(aside)}`);
   }
   try {
-    return await openIn(folder, options, 'RESTORED');
+    return await openIn(folder, options, 'RESTORED', loss);
   } catch (error) {
     throw error instanceof StartError ? error : openError(folder, error);
   }
@@ -72,7 +80,7 @@ export function hasEmbeddedLog(dataDir: string): boolean {
  *
  * @throws StartError
  */
-export async function openExistingStore(options: OpenOptions): Promise<LogStore> {
+export async function openExistingStore(options: OpenOptions): Promise<LmdbStore> {
   const folder = logFolderOf(options.dataDir);
   try {
     const isMissing = !hasEmbeddedLog(options.dataDir) || (await checkFile(folder)).kind === 'NEW';
@@ -83,7 +91,13 @@ export async function openExistingStore(options: OpenOptions): Promise<LogStore>
   }
 }
 
-async function openIn(folder: string, options: OpenOptions, copies: CopyPolicy): Promise<LogStore> {
+/** @param loss recorded if a new log has to be created */
+async function openIn(
+  folder: string,
+  options: OpenOptions,
+  copies: CopyPolicy,
+  loss?: Damage,
+): Promise<LmdbStore> {
   const { site, log, inspect = inspectInChildProcess } = options;
   // Without the library, a log can be neither created nor checked, so no file may change.
   loadLmdb();
@@ -96,14 +110,19 @@ async function openIn(folder: string, options: OpenOptions, copies: CopyPolicy):
   }
   // Probe the disk first, because a partly created file would later look damaged.
   if (check.kind === 'NEW') await tryToWrite(folder, newLogBytes);
-  if (check.kind === 'USABLE') assertUsable(await inspect(folder, site), folder);
+  const damagedEvents = check.kind === 'USABLE' ? assertUsable(await inspect(folder, site), folder) : [];
   const file = new LmdbFile(folder);
   try {
     if (file.isOpenElsewhere()) throw inUseError(folder);
     if (check.kind === 'USABLE') await appendMissingPages(folder, check.usedBytes);
-    if (!file.isEmpty) return await resumeLog(file, options, copies);
+    if (!file.isEmpty) {
+      const store = await resumeLog(file, options, copies);
+      store.damagedEvents = damagedEvents;
+      return store;
+    }
     const logId = randomUUID();
-    await file.writeOrigin({ format, logId, site });
+    await file.writeOrigin({ format, logId, site, damage: loss });
+    await syncFolder(folder);
     log.info({ event: 'event_log_created', folder, log_id: logId }, 'created a new event log');
     return new LmdbStore(file, logId);
   } catch (error) {
@@ -122,7 +141,7 @@ async function resumeLog(
   file: LmdbFile,
   { dataDir, site, log }: OpenOptions,
   copies: CopyPolicy,
-): Promise<LogStore> {
+): Promise<LmdbStore> {
   const store = new LmdbStore(file, validateOrigin(file.readOrigin(), site));
   const mark = await readHighWaterMark(dataDir);
   if (mark?.logId !== store.logId) return store;
@@ -130,16 +149,25 @@ async function resumeLog(
   const isBehind = store.last < mark.last;
   const isRestoredCopy = copies === 'RESTORED' && isCopy(folder, mark);
   if (!isBehind && !isRestoredCopy) return store;
-  await tryToWrite(folder, newLogBytes);
-  const logId = randomUUID();
-  await file.writeOrigin({ format, logId, site });
+  const loss = logDamage(`is an older copy, which lacks the events after number ${store.last}`);
+  await countAsRestored(store, isBehind ? loss : undefined);
   log.warn(
-    { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: logId },
+    { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: store.logId },
     isBehind
-      ? 'the event log has fallen back, as an older copy that was put back does; it goes on under a new id, and subscribers start over'
+      ? 'the event log is an older copy; it continues under a new ID, and subscribers receive LOG_REPLACED'
       : 'data_dir is a copy and counts as restored; the event log continues under a new ID, and subscribers receive LOG_REPLACED',
   );
-  return new LmdbStore(file, logId);
+  return store;
+}
+
+/** Gives the log a new ID. @param damage the cause, unless the store is a copy @throws the system error */
+export async function countAsRestored(store: LmdbStore, damage: Damage | undefined): Promise<void> {
+  await tryToWrite(store.folder, newLogBytes);
+  await store.replaceId(damage);
+}
+
+function logDamage(what: string): Damage {
+  return { file: logFileName, message: `${logFileName} ${what}` };
 }
 
 /** Returns the log's ID without opening the log. Undefined if it is unknown, or if the folder is a copy. */
@@ -154,11 +182,11 @@ function isCopy(folder: string, mark: HighWaterMark): boolean {
   return copyId !== mark.copyId;
 }
 
-/** @throws UnusableError, StartError */
-function assertUsable(result: InspectionResult, folder: string): void {
+/** Returns the sequence numbers of the damaged events. @throws UnusableError, StartError */
+function assertUsable(result: InspectionResult, folder: string): readonly number[] {
   switch (result.kind) {
     case 'SOUND':
-      return;
+      return result.damaged ?? [];
     case 'TAKEN':
       throw inUseError(folder);
     case 'FOREIGN':

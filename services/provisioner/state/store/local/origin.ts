@@ -1,11 +1,14 @@
 // Validates an event log's origin (format, ID and site), and distinguishes a damaged log from an access error.
 
+import type { Damage } from '../damage.ts';
 import { RecordError } from '../record.ts';
 
 export interface LogOrigin {
   readonly format: number;
   readonly logId: string;
   readonly site: string;
+  /** Set if the log has this ID because the store was damaged. */
+  readonly damage?: Damage | undefined;
 }
 
 /** The version of the storage format. */

@@ -9,13 +9,13 @@ import { StartError } from '../../../../../shared/process/start-error.ts';
 import type { PauseRecord, PauseStore } from '../pause-store.ts';
 
 /** Contains a {@link PauseRecord} as JSON. */
-const fileName = 'paused.json';
+export const pauseFileName = 'paused.json';
 
 export class PauseFile implements PauseStore {
   readonly #path: string;
 
   constructor(dataDir: string) {
-    this.#path = join(dataDir, fileName);
+    this.#path = join(dataDir, pauseFileName);
   }
 
   /**

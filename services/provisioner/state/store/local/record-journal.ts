@@ -3,11 +3,13 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
+import { Semaphore } from '../../../../../shared/async/semaphore.ts';
 import type { Identity } from '../../../../../shared/model/identity.ts';
 import type { Logger } from '../../../../../shared/telemetry/logger.ts';
 import { addCauses } from '../../../model/message-causes.ts';
-import type { LoadedRecords, NodeRecordStore, RecordBatch } from '../node-record-store.ts';
+import type { LoadedRecords, RecordBatch } from '../node-record-store.ts';
 import { type Activity, activityOf } from '../record-activity.ts';
+import { type FileMark, noMark } from './high-water-mark.ts';
 import { JournalFile } from './journal-file.ts';
 import { MemoryRecordStore } from './memory-record-store.ts';
 import {
@@ -35,15 +37,16 @@ const activitiesPerLine = 25;
 export async function openRecordJournal(
   dataDir: string,
   log: Pick<Logger, 'warn'>,
-): Promise<NodeRecordStore> {
-  const journal = new RecordJournal(join(dataDir, fileName));
+  mark: FileMark = noMark,
+): Promise<RecordJournal> {
+  const journal = new RecordJournal(join(dataDir, fileName), mark);
   await journal.read(log);
   return journal;
 }
 
 /** Writes a new journal. */
 export function createRecordJournal(dataDir: string, contents: LoadedRecords): Promise<void> {
-  return new JournalFile(join(dataDir, fileName)).rewrite(wholeFile(contents));
+  return new JournalFile<Entry>(join(dataDir, fileName)).rewrite(wholeFile(contents));
 }
 
 function wholeFile(contents: LoadedRecords): Entry[] {
@@ -51,16 +54,20 @@ function wholeFile(contents: LoadedRecords): Entry[] {
 }
 
 /** Memory is updated first, so reads stay current while the disk fails. */
-class RecordJournal extends MemoryRecordStore {
+export class RecordJournal extends MemoryRecordStore {
   readonly #file: JournalFile<Entry>;
+  readonly #mark: FileMark;
+  /** Serialises the writes and the repairs. */
+  readonly #lock = new Semaphore(1);
   /** Identities whose deletion is not yet in the file. */
   #deleted: Identity[] = [];
   /** How much of the file is activity. */
   #activity = { lines: 0, count: 0 };
 
-  constructor(path: string) {
+  constructor(path: string, mark: FileMark) {
     super();
-    this.#file = new JournalFile(path);
+    this.#file = new JournalFile(path, mark);
+    this.#mark = mark;
   }
 
   async read(log: Pick<Logger, 'warn'>): Promise<void> {
@@ -82,10 +89,19 @@ class RecordJournal extends MemoryRecordStore {
       if (record === undefined) continue;
       this.records.set(identity, withLastActivity(record, activity, damaged));
     }
+    if (damaged > 0 || this.#file.isBehind)
+      this.#mark.report(
+        'was damaged or had lost writes, so the node records are rebuilt from events and check-ins',
+      );
     if (damaged === 0) return;
     this.#file.needsRewrite = true;
     this.positions.clear();
     warnOfDamage(log, path, damaged);
+  }
+
+  /** Writes the file again if it is damaged. Rejects if that fails. */
+  repair(): Promise<void> {
+    return this.#lock.use(() => this.#file.repair(() => this.#rewrite()));
   }
 
   override async write(batch: RecordBatch): Promise<void> {
@@ -129,17 +145,24 @@ class RecordJournal extends MemoryRecordStore {
     }
   }
 
-  async #persist(entries: readonly Entry[]): Promise<void> {
-    const file = this.#file;
-    const lines = file.lines - this.#activity.lines + this.#activity.count / activitiesPerLine;
-    if (file.needsRewrite || lines > 2 * this.records.size + spareLines) {
-      await file.rewrite(wholeFile({ records: this.records.valuesArray(), positions: this.positions }));
-      this.#activity = { lines: 0, count: 0 };
-    } else {
-      await file.append([...this.#deleted.map((deleted) => ({ deleted })), ...entries]);
-      for (const entry of entries) this.#countActivity(entry);
-    }
-    this.#deleted = [];
+  #persist(entries: readonly Entry[]): Promise<void> {
+    return this.#lock.use(async () => {
+      const file = this.#file;
+      await file.check();
+      const lines = file.lines - this.#activity.lines + this.#activity.count / activitiesPerLine;
+      if (file.needsRewrite || lines > 2 * this.records.size + spareLines) {
+        await this.#rewrite();
+      } else {
+        await file.append([...this.#deleted.map((deleted) => ({ deleted })), ...entries]);
+        for (const entry of entries) this.#countActivity(entry);
+      }
+      this.#deleted = [];
+    });
+  }
+
+  async #rewrite(): Promise<void> {
+    await this.#file.rewrite(wholeFile({ records: this.records.valuesArray(), positions: this.positions }));
+    this.#activity = { lines: 0, count: 0 };
   }
 
   #countActivity(entry: Entry): void {

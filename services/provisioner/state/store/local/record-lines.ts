@@ -8,7 +8,7 @@ import type { NodeRecord } from '../../../model/node-record.ts';
 import type { LoadedRecords, LogPosition } from '../node-record-store.ts';
 import { type Activity, withActivity } from '../record-activity.ts';
 
-/** The JSON of one line. The first line is `{format}`, and journal-file.ts adds each line's checksum. */
+/** The JSON of one line. The first line is `{format, offset}`, and journal-lines.ts adds each line's checksum. */
 export type Entry =
   | { readonly format: number }
   // A reader that does not know `activity` takes this for the format line, and skips it.

@@ -4,6 +4,7 @@ import { basename } from 'node:path';
 import type { Logger } from '../../../../../shared/telemetry/logger.ts';
 import type { LogPosition } from '../node-record-store.ts';
 import type { Progress, StoreReader } from '../transfer.ts';
+import { readHighWaterMark } from './high-water-mark.ts';
 import { KeyedScan } from './keyed-scan.ts';
 import { RecordScan } from './record-scan.ts';
 
@@ -18,6 +19,8 @@ export interface Journals {
   /** Yields the entries, the counters and the records. */
   readonly read: StoreReader;
   readonly positions: ReadonlyMap<number, LogPosition>;
+  /** True if the keyed journal lacks acknowledged writes. */
+  readonly isBehind: boolean;
 }
 
 /** Checks both journals, and keeps them open for `use`. @throws StartError */
@@ -26,8 +29,9 @@ export async function withJournals<T>(
   progress: Progress,
   use: (journals: Journals) => Promise<T>,
 ): Promise<T> {
-  const records = new RecordScan(dataDir);
-  const keyed = new KeyedScan(dataDir);
+  const mark = await readHighWaterMark(dataDir);
+  const records = new RecordScan(dataDir, mark);
+  const keyed = new KeyedScan(dataDir, mark);
   const read: StoreReader = async function* (report) {
     const total = keyed.bytes + records.bytes;
     yield* keyed.batches((done) => report?.(done, total));
@@ -36,7 +40,7 @@ export async function withJournals<T>(
   try {
     await records.index(log, progress.step(`Checking ${basename(records.path)}`));
     await keyed.index({ log, salvages }, progress.step(`Checking ${basename(keyed.path)}`));
-    return await use({ read, positions: records.positions });
+    return await use({ read, positions: records.positions, isBehind: keyed.isBehind });
   } finally {
     await Promise.all([records.close(), keyed.close()]);
   }

@@ -2,6 +2,7 @@
 
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import type { EventHeader } from '../../../model/log-reader.ts';
+import { sequenceTag, splitSequence } from '../event-checksum.ts';
 import type { StoredRecord } from '../record.ts';
 import type { UnnumberedRecord } from '../shared-log-store.ts';
 
@@ -16,9 +17,6 @@ export interface EventRow {
   readonly digest: string;
   readonly body: Buffer;
 }
-
-/** The protobuf tag of `Event.sequence`: field 1, varint. */
-const sequenceTag = 0x08;
 
 /** Returns one array for each column of `events` after `sequence`, in the table's order. */
 export function toColumns(records: readonly UnnumberedRecord[]): unknown[][] {
@@ -55,7 +53,5 @@ export function fromRow(row: EventRow): StoredRecord {
 /** Removes the sequence numbers from a record of an embedded log. */
 export function withoutNumber({ at, item }: StoredRecord): UnnumberedRecord {
   if (item.kind === 'GAP') return { kind: 'GAP', at, count: item.last - item.first + 1 };
-  const { bytes, header } = item;
-  const end = bytes[0] === sequenceTag ? bytes.findIndex((byte, index) => index > 0 && byte < 0x80) + 1 : 0;
-  return { kind: 'EVENT', at, header, bytes: bytes.subarray(end) };
+  return { kind: 'EVENT', at, header: item.header, bytes: splitSequence(item.bytes).rest };
 }

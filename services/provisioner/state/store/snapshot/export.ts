@@ -2,6 +2,7 @@
 
 import type { QueryResultRow } from 'pg';
 import { allPartitions } from '../../../model/partition.ts';
+import type { CheckItem } from '../damaged-events.ts';
 import type { CounterRow, KeyedContents, KeyedRow } from '../keyed-rows.ts';
 import type { Journals } from '../local/scan-journals.ts';
 import { type LogStore, readBatches } from '../log-store.ts';
@@ -13,6 +14,7 @@ import { inBulkTransaction } from '../postgres/import.ts';
 import { PostgresPauseStore } from '../postgres/postgres-pause.ts';
 import { parseRow, type RecordRow, wholeRecord } from '../postgres/record-format.ts';
 import { hasRecordSideTables } from '../postgres/record-side-tables.ts';
+import type { StoredRecord } from '../record.ts';
 import type { ReportBytes, StoreBatch, StoreHead } from '../transfer.ts';
 import { type SnapshotSink, writeSnapshot } from './format.ts';
 
@@ -22,53 +24,63 @@ export interface EmbeddedStores {
   readonly keyed: { contents(): KeyedContents };
   readonly records: NodeRecordStore;
   readonly pause: PauseStore;
+  readonly check: CheckItem;
 }
 
 /** Exports the stores of a running provisioner from its memory. */
 export async function exportEmbedded(stores: EmbeddedStores, sink: SnapshotSink): Promise<void> {
-  const { log } = stores;
   const pause = await stores.pause.load();
   // These are read in one tick, and their values are immutable.
   const keyed = stores.keyed.contents();
-  const last = log?.last ?? 0;
+  const events = eventBatches(stores);
   const { records, positions } = await stores.records.load(allPartitions);
-  await writeSnapshot(embeddedBatches(log, last, [{ ...keyed, records }], { positions, pause }), sink);
+  await writeSnapshot(
+    embeddedBatches(stores.log, events, [{ ...keyed, records }], { positions, pause }),
+    sink,
+  );
 }
 
 /** Exports a data_dir from its files. */
 export async function exportJournals(
-  { log, ...stores }: Pick<EmbeddedStores, 'log' | 'pause'>,
+  stores: Pick<EmbeddedStores, 'log' | 'pause' | 'check'>,
   { read, positions }: Journals,
   sink: SnapshotSink,
 ): Promise<void> {
   const pause = await stores.pause.load();
-  await writeSnapshot(embeddedBatches(log, log?.last ?? 0, read(), { positions, pause }), sink);
+  await writeSnapshot(embeddedBatches(stores.log, eventBatches(stores), read(), { positions, pause }), sink);
+}
+
+/** Returns the events up to the log's current end, which are read later. */
+function eventBatches({ log, check }: Pick<EmbeddedStores, 'log' | 'check'>): Iterable<StoredRecord[]> {
+  return log === undefined ? [] : readBatches(log, log.last, check);
 }
 
 async function* embeddedBatches(
   log: LogStore | undefined,
-  last: number,
+  batches: Iterable<StoredRecord[]>,
   entries: Iterable<StoreBatch> | AsyncIterable<StoreBatch>,
   { positions, pause }: Pick<StoreHead, 'positions' | 'pause'>,
 ): AsyncGenerator<StoreBatch> {
   yield { pause };
-  for (const events of log ? readBatches(log, last) : []) yield { events };
+  for (const events of batches) yield { events };
   yield* entries;
   for (const [partition, { logId, sequence }] of positions)
     if (logId === log?.logId) yield { positions: [{ partition, sequence }] };
 }
 
 /** @throws DatabaseError, also if the sink stalls for a minute */
-export function exportDatabase(database: Database, sink: SnapshotSink): Promise<void> {
-  return inBulkTransaction(database, (transaction) => writeSnapshot(databaseBatches(transaction), sink));
+export function exportDatabase(database: Database, check: CheckItem, sink: SnapshotSink): Promise<void> {
+  return inBulkTransaction(database, (transaction) =>
+    writeSnapshot(databaseBatches(transaction, check), sink),
+  );
 }
 
-async function* databaseBatches(transaction: Queryable): AsyncGenerator<StoreBatch> {
+async function* databaseBatches(transaction: Queryable, check: CheckItem): AsyncGenerator<StoreBatch> {
   const { schema } = transaction;
   await transaction.query('set transaction isolation level repeatable read, read only');
   yield { pause: await new PostgresPauseStore(transaction).load() };
   for await (const rows of select<EventRow>(transaction, `* from ${schema}.events order by sequence`))
-    yield { events: rows.map(fromRow) };
+    yield { events: rows.map(fromRow).map(({ at, item }) => ({ at, item: check(item) })) };
   yield* readEntries(transaction);
   for await (const counters of select<CounterRow>(transaction, `key, used from ${schema}.counters`))
     yield { counters };

@@ -42,9 +42,9 @@ export const GapReason = {
   /** RETENTION - The retention limits (age or count) removed the events before the subscriber read them. */
   RETENTION: 1,
   /**
-   * WRITE_FAILED - The provisioner could not write the events, for example because the disk was full. A cluster member that
-   * goes silent causes a gap of one sequence number, which stands for any number of events, or for none. If it returns
-   * and writes events that are out of date by then, another such gap follows them.
+   * WRITE_FAILED - The events could not be written, for example because the disk was full, or are damaged in the store. A provisioner
+   * that does not stop cleanly causes a gap of one sequence number, which stands for any number of events, or for none.
+   * If a silent cluster member returns and writes events that are out of date by then, another such gap follows them.
    */
   WRITE_FAILED: 2,
   /** LOG_REPLACED - The subscriber's position belongs to a log that no longer exists. */

@@ -57,7 +57,7 @@ function pagesWithEvents(): number[] {
 
 describe('the inspection of a log', () => {
   it('reports an intact log as sound', async () => {
-    expect(await inspect(folder, 'lab')).toEqual({ kind: 'SOUND' });
+    expect(await inspect(folder, 'lab')).toEqual({ kind: 'SOUND', damaged: [] });
   });
 
   it('detects an overwritten page', async () => {

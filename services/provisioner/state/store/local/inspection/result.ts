@@ -1,7 +1,8 @@
 // The result of verifying an event log.
 
 export type InspectionResult =
-  | { readonly kind: 'SOUND' }
+  /** The log can be used. `damaged` has the sequence numbers of the events that are damaged. */
+  | { readonly kind: 'SOUND'; readonly damaged?: readonly number[] }
   /** Another process has it open. */
   | { readonly kind: 'TAKEN' }
   /** It is intact, but belongs to another site or version. */

@@ -1,0 +1,181 @@
+import { cpSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, test, vi } from 'vitest';
+import { numbers } from '../../../test/support/harnesses/event-log-harness.ts';
+import { absent } from '../../../test/support/keyed-store-suite.ts';
+import { event } from '../../../test/support/provisioning-events.ts';
+import { openTestStores } from '../../../test/support/store-suite.ts';
+import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
+import { resolveStart } from '../state/events/watch/start.ts';
+import { readHighWaterMark } from '../state/store/local/high-water-mark.ts';
+
+vi.setConfig({ testTimeout: 120_000 });
+
+/** Opens the stores. `crash` leaves the files as they were at the call. */
+async function start(dataDir: string) {
+  const stores = await openTestStores({ dataDir });
+  const append = async (count: number) => {
+    for (let n = 0; n < count; n += 1) stores.events.publish(event('HOST_QUEUED'));
+    await stores.events.flush();
+  };
+  const crash = async () => {
+    const { last } = stores.events;
+    await expect.poll(() => readHighWaterMark(dataDir), { timeout: 60_000 }).toMatchObject({ last });
+    const restore = save(dataDir, 'events.head', 'events/data.mdb');
+    await stores.close();
+    restore();
+  };
+  return { ...stores, append, crash };
+}
+
+/** Returns a function that overwrites the files with their current content. */
+function save(dataDir: string, ...names: string[]) {
+  const copy = temporaryDirectory();
+  for (const name of names) cpSync(join(dataDir, name), join(copy, name));
+  return () => {
+    for (const name of names) writeFileSync(join(dataDir, name), readFileSync(join(copy, name)));
+  };
+}
+
+/** Creates a stopped store with ten events and one entry. */
+async function stopped() {
+  const dataDir = temporaryDirectory();
+  const stores = await start(dataDir);
+  await stores.append(10);
+  await stores.keyed.put('s', 'first', 1, absent);
+  await stores.close();
+  return { dataDir, logId: stores.events.logId, head: join(dataDir, 'events.head') };
+}
+
+test.each(['close', 'crash'] as const)(
+  'an older log gets a new ID after a %s, so subscribers that were ahead start over',
+  async (stop) => {
+    const { dataDir, logId } = await stopped();
+    const restore = save(dataDir, 'events/data.mdb');
+    const two = await start(dataDir);
+    await two.append(5);
+    await two[stop]();
+    restore();
+
+    const three = await start(dataDir);
+    // The log passes the position before the subscriber comes back.
+    await three.append(20);
+    expect(resolveStart(three.events, { kind: 'AFTER', position: { logId, sequence: 15 } })).toMatchObject({
+      replaced: { reason: 'LOG_REPLACED', logId, first: 16 },
+      after: 0,
+    });
+    const items = await three.events.read(0, 100);
+    expect(items.filter(({ kind }) => kind === 'EVENT')).toHaveLength(30);
+    await three.close();
+
+    const four = await start(dataDir);
+    expect(four.events.logId).toBe(three.events.logId);
+    expect(four.checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
+  },
+);
+
+test.each([
+  ['a clean stop', 'close', [], []],
+  ['a clean stop and a move', 'close', ['events.head'], []],
+  ['a crash', 'crash', [], ['WRITE_FAILED 12-12']],
+  ['a crash and a move', 'crash', ['events.head'], ['WRITE_FAILED 12-12']],
+] as const)('after %s, the log keeps its ID and has the right gaps', async (_, stop, deleted, gaps) => {
+  const { dataDir, logId } = await stopped();
+  const two = await start(dataDir);
+  await two.append(1);
+  await two[stop]();
+  for (const name of deleted) rmSync(join(dataDir, name));
+  await (await start(dataDir)).close();
+  const { events, checks } = await start(dataDir);
+  await events.flush();
+  expect([events.logId, numbers(await events.read(11, 9)), checks.damage.list()]).toEqual([logId, gaps, []]);
+});
+
+test.each([
+  ['from another log', '{"log_id":"0b2b8a3e-8f43-4d2c-9a76-5f6f3c1d2e01","last":99}'],
+  ['truncated', '{"log_id":"'],
+  ['of the wrong shape', '[1]'],
+])('a log keeps its ID if the mark is %s', async (_, text) => {
+  const { dataDir, logId, head } = await stopped();
+  writeFileSync(head, text);
+  expect((await start(dataDir)).events).toMatchObject({ logId, last: 10 });
+});
+
+test('no flipped bit changes what the mark says', async () => {
+  const { dataDir, head } = await stopped();
+  const mark = await readHighWaterMark(dataDir);
+  const intact = readFileSync(head);
+  for (let bit = 0; bit < 8 * intact.indexOf('  '); bit += 1) {
+    writeFileSync(
+      head,
+      intact.map((byte, at) => (at === bit >> 3 ? byte ^ (1 << (bit % 8)) : byte)),
+    );
+    expect([mark, undefined]).toContainEqual(await readHighWaterMark(dataDir));
+  }
+});
+
+test('the stores keep working if the mark cannot be written', async () => {
+  const dataDir = temporaryDirectory();
+  mkdirSync(join(dataDir, 'events.head'));
+  const stores = await start(dataDir);
+  await stores.append(3);
+  await stores.keyed.put('s', 'a', 1, absent);
+  await stores.close();
+  expect((await start(dataDir)).events.last).toBe(3);
+});
+
+test('a keyed journal that lacks a write prevents each start, until events.head is deleted', async () => {
+  const { dataDir, logId, head } = await stopped();
+  const restore = save(dataDir, 'keyed.journal', 'events.head');
+  const two = await start(dataDir);
+  await two.keyed.put('s', 'revoked', 1, absent);
+  await two.close();
+  // The log's copy of the mark still knows of the write.
+  restore();
+  for (let attempt = 0; attempt < 2; attempt += 1)
+    await expect(start(dataDir)).rejects.toThrow(
+      `${join(dataDir, 'keyed.journal')} is missing, cut short or`,
+    );
+
+  rmSync(head);
+  const accepted = await start(dataDir);
+  expect(accepted.events.logId).not.toBe(logId);
+  expect(accepted.checks.damage.causeOfRestore).toMatchObject({ file: 'keyed.journal' });
+  await accepted.close();
+  const next = await start(dataDir);
+  expect([next.events.logId, await next.keyed.count('s')]).toEqual([accepted.events.logId, 1]);
+});
+
+test('a longer journal from before a compaction counts as an older copy', async () => {
+  const { dataDir } = await stopped();
+  const stores = await start(dataDir);
+  const replace = async (length: number) => {
+    const ifVersion = (await stores.keyed.get('s', 'large'))?.version ?? null;
+    await stores.keyed.put('s', 'large', 'x'.repeat(length), { ifVersion });
+  };
+  for (let round = 0; round < 20; round += 1) await replace(1);
+  const restore = save(dataDir, 'keyed.journal');
+  for (let round = 0; round < 6; round += 1) await replace(100_000);
+  await stores.close();
+  expect(readFileSync(join(dataDir, 'keyed.journal'), 'utf8').split('\n').length).toBeLessThan(20);
+  restore();
+  await expect(start(dataDir)).rejects.toThrow('an older copy');
+});
+
+test('a copy of a running store counts as restored, although its mark is ahead of its journal', async () => {
+  const { dataDir, logId } = await stopped();
+  const stores = await start(dataDir);
+  const copy = temporaryDirectory();
+  cpSync(dataDir, copy, { recursive: true });
+  await stores.keyed.put('s', 'later', 1, absent);
+  cpSync(join(dataDir, 'events.head'), join(copy, 'events.head'));
+  expect((await start(copy)).events.logId).not.toBe(logId);
+});
+
+test('a journal whose time has changed is not damaged', async () => {
+  const { dataDir } = await stopped();
+  const { checks } = await start(dataDir);
+  utimesSync(join(dataDir, 'keyed.journal'), 1, 1);
+  await checks.repair();
+  expect(checks.damage.list()).toEqual([]);
+});

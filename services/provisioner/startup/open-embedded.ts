@@ -1,0 +1,100 @@
+// Opens a single provisioner's stores in data_dir, and decides what the loss of each file means.
+
+import { EventLog } from '../state/events/log/event-log.ts';
+import { flushBeforeRead } from '../state/events/log/event-store.ts';
+import { DamageList } from '../state/store/damage.ts';
+import { eventCheck } from '../state/store/damaged-events.ts';
+import { siteSpace } from '../state/store/keyed-store.ts';
+import {
+  fileName as keyedFileName,
+  lostWrites,
+  lostWritesError,
+  openKeyedJournal,
+} from '../state/store/local/keyed-journal.ts';
+import { MarkedPause } from '../state/store/local/marked-pause.ts';
+import { countAsRestored, logFileName, openStore } from '../state/store/local/open.ts';
+import { LocalOwnershipStore } from '../state/store/local/ownership.ts';
+import { PauseFile, pauseFileName } from '../state/store/local/pause-file.ts';
+import { openRecordJournal } from '../state/store/local/record-journal.ts';
+import { fileName as recordsFileName } from '../state/store/local/record-lines.ts';
+import { StoreMarks } from '../state/store/local/store-marks.ts';
+import { storeIdConverter } from '../state/store/local/timestamped-store-ids.ts';
+import { WebhookFile, webhookFileName } from '../state/store/local/webhook-file.ts';
+import { damageGap } from '../state/store/record.ts';
+import { exportEmbedded } from '../state/store/snapshot/export.ts';
+import { eventLogOptions, type StoreConfig, type StoreContext, type Stores } from './stores.ts';
+
+/** @throws StartError */
+export async function openEmbedded(config: StoreConfig, context: StoreContext): Promise<Stores> {
+  const { data_dir: dataDir, site } = config;
+  const { clock, log } = context;
+  const store = await openStore({ dataDir, site, clock, log });
+  await using onFailure = new AsyncDisposableStack();
+  onFailure.defer(() => store.close());
+  const damage = new DamageList(log);
+  const marks = await StoreMarks.read(store, damage);
+  const [records, keyed, pause] = await Promise.all([
+    openRecordJournal(dataDir, log, marks.of(recordsFileName)),
+    openKeyedJournal(dataDir, log, marks.of(keyedFileName)),
+    MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName)),
+  ]);
+  const webhooks = new WebhookFile(dataDir, marks.of(webhookFileName));
+  if (keyed.isBehind) {
+    // A restored site would accept a revoked operator, so a person must agree first, by deleting events.head.
+    if (marks.hasHead) throw lostWritesError(dataDir);
+    await countAsRestored(store, { file: keyedFileName, message: `${keyedFileName} ${lostWrites}` });
+  }
+  keyed.convertRows(storeIdConverter(dataDir, store.logId));
+  damage.causeOfRestore = store.damage;
+  // A site without node keys has no enrolment to close, which would otherwise report the cause.
+  if (store.damage && !marks.hasHead && (await keyed.get(siteSpace, 'enrolment')) === undefined)
+    damage.report(store.damage);
+  onFailure.move();
+
+  const repair = async () => {
+    // The stores report their own write errors, and the next call tries again.
+    await Promise.allSettled([keyed, records, pause, webhooks, marks].map((each) => each.repair()));
+  };
+  await marks.start();
+  await repair();
+  const check = eventCheck(logFileName, damage);
+  for (const sequence of store.damagedEvents) check(damageGap(sequence));
+  const events = new EventLog({ store, check, ...eventLogOptions(config, context) });
+  events.onCommitted(() => marks.update());
+  if (marks.wasOpen) {
+    log.warn(
+      { event: 'unclean_stop' },
+      'the last stop may have lost buffered events; subscribers receive a gap',
+    );
+    events.appendGap();
+  }
+  let isClosing = false;
+  return {
+    events,
+    pause,
+    ownership: new LocalOwnershipStore(clock),
+    records,
+    keyed,
+    webhooks,
+    checks: {
+      damage,
+      repair: async () => (isClosing ? undefined : repair()),
+      findLoss: () => store.findLoss(),
+    },
+    export: (sink) =>
+      flushBeforeRead(events, clock).then(() =>
+        exportEmbedded({ log: store, keyed, records, pause, check }, sink),
+      ),
+    close: async () => {
+      if (isClosing) return;
+      isClosing = true;
+      await repair();
+      await keyed.close();
+      await records.close();
+      await events.drain();
+      await marks.close({ isClean: !events.hasUnwritten });
+      // This releases the lock on data_dir.
+      await events.close();
+    },
+  };
+}
