@@ -17,7 +17,13 @@ import { identity } from '../support/node-events.ts';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.ts';
 import type { PostgresServer } from '../support/postgres/server.ts';
 import { event } from '../support/provisioning-events.ts';
-import { commit, describeStores, openTestStores, times } from '../support/store-suite.ts';
+import {
+  commit,
+  describeStores,
+  expectSecondEventDamaged,
+  openTestStores,
+  times,
+} from '../support/store-suite.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const postgres = sharedPostgres();
@@ -93,6 +99,19 @@ describe('several members', () => {
     expect(east.events.logId).not.toBe(west.events.logId);
     expect(await west.pause.load()).toBeUndefined();
   });
+});
+
+it('gives a gap for a damaged event', async () => {
+  const { url } = await postgres().createDatabase();
+  const stores = await open(url);
+  await commit(stores.events, times(3));
+  const client = new pg.Client(url);
+  await client.connect();
+  await client.query(
+    'update slipway_lab.events set body = set_bit(body, 40, 1 - get_bit(body, 40)) where sequence = 2',
+  );
+  await client.end();
+  await expectSecondEventDamaged(stores);
 });
 
 it('stores a batch once, however often and late it is sent', async () => {

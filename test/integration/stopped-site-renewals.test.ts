@@ -1,6 +1,16 @@
 // Tests that no command renews an admin or a token that it could not check, with data_dir and with stores out of reach.
 
-import { appendFileSync, cpSync, globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  appendFileSync,
+  cpSync,
+  globSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { createApp } from '../../services/provisioner/app.ts';
@@ -38,6 +48,11 @@ test.each<[string, (site: string) => void]>([
   ['a deleted data_dir', (site) => rmSync(join(site, 'data'), { recursive: true })],
   ['a deleted journal', (site) => rmSync(join(site, 'data/keyed.journal'))],
   ['an empty journal', (site) => writeFileSync(join(site, 'data/keyed.journal'), '')],
+  [
+    'a journal that has lost its end',
+    (site) =>
+      truncateSync(join(site, 'data/keyed.journal'), statSync(join(site, 'data/keyed.journal')).size - 1),
+  ],
   ['a damaged line', (site) => appendFileSync(join(site, 'data/keyed.journal'), '00000000 {}\n')],
   ['an invalid revoked_tokens', (site) => appendFileSync(join(site, 'revoked-tokens.txt'), 'sha256:typo\n')],
   [

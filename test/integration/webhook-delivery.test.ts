@@ -1,6 +1,6 @@
 // Tests webhook delivery with the embedded stores and a real receiver. Retry delays are recorded and shortened.
 
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { newCursor } from '../../services/provisioner/model/webhook.ts';
@@ -234,13 +234,33 @@ it('signs with every secret in the file, and waits while the file is unusable', 
   await expect.poll(() => receiver.sequences).toEqual(['1', '2', '3']);
 });
 
-it('refuses a damaged cursor file, and leaves it as it is', async () => {
+it('starts at the beginning of the log if the cursor file is damaged', async () => {
   const dataDir = temporaryDirectory();
-  const path = join(dataDir, 'webhooks.json');
-  writeFileSync(path, '{"format":1,"cursors":{"cmdb":{}}}');
-  await expect(new WebhookFile(dataDir).create(['cmdb'], newCursor('log', 0))).rejects.toThrow('is damaged');
-  expect(readFileSync(path, 'utf8')).toContain('"cmdb":{}');
+  writeFileSync(join(dataDir, 'webhooks.json'), '{"format":1,"cursors":{"cmdb":{}}}');
+  const { cursor } = await new WebhookFile(dataDir).claim('cmdb', newCursor('log', 9));
+  expect(cursor).toEqual(newCursor('log', 0));
 });
+
+it.each([
+  ['a timeout', undefined, [16, 8, 4]],
+  ['the status 504', 504, [16, 8, 4]],
+  ['three other failures', 502, [16, 16, 16, 8, 4]],
+])(
+  'halves a batch after %s, and returns to its size once the receiver is quick',
+  async (_, status, sizes) => {
+    const { stores, receiver } = await setUp();
+    await stores.webhooks.create(['cmdb'], newCursor(stores.events.logId, 0));
+    await commit(stores.events, times(60));
+    const { expire } = await deliver(stores, receiver, { batch: 16 });
+    receiver.answer = () => {
+      if (receiver.requests.length >= sizes.length) return 204;
+      if (status === undefined) expire();
+      return status;
+    };
+    await expect.poll(() => receiver.stored.size).toBe(60);
+    expect(receiver.requests.map(({ events }) => events.length)).toEqual([...sizes, 8, 16, 16, 16]);
+  },
+);
 
 it('reports the lag of a backlog between two requests, and none once it is delivered', async () => {
   const { stores, receiver } = await setUp();

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { describe, expect, test } from 'vitest';
 import { saveRotation } from '../../cli/site/ca/rotation.ts';
 import { createRotation, missingWrites } from '../../cli/site/ca/rotation-files.ts';
+import { markAsRun } from '../../services/provisioner/offline/run-marker.ts';
 import { keySha256 } from '../../shared/trust/ca-pin.ts';
 import { readProvisioningToken } from '../../shared/trust/provisioning-token.ts';
 import { siteToBackUp, storesOf } from './backup-suite.ts';
@@ -169,6 +170,7 @@ export function describeRenewals(createDatabase: () => Promise<string | undefine
   test('a site that has never run needs no flag, and one that has lost its store does', options, async () => {
     const { site, run, addEve } = await adminSite(await createDatabase());
     expect(await run(...addEve)).toMatchObject({ code: 0, out: expect.stringContaining('Added the admin') });
+    await markAsRun(site);
     await (await storesOf(site)).close();
     expect(await run(...addEve)).toMatchObject({ code: 1, err: expect.stringContaining('missing or empty') });
   });

@@ -11,6 +11,7 @@ import { openStores } from '../../services/provisioner/startup/open-stores.ts';
 import type { Stores } from '../../services/provisioner/startup/stores.ts';
 import type { EventStore } from '../../services/provisioner/state/events/log/event-store.ts';
 import { headerOf } from '../../services/provisioner/state/events/log/header.ts';
+import { SnapshotParser } from '../../services/provisioner/state/store/snapshot/read.ts';
 import { type Clock, systemClock } from '../../shared/async/clock.ts';
 import { Event } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 import { newRunId } from '../../shared/model/identity.ts';
@@ -241,4 +242,19 @@ export function describeStores(name: string, createMember: () => Promise<MemberC
     await pause.clear();
     expect(await pause.load()).toBeUndefined();
   });
+}
+
+/** Checks that event 2 of the three events of the node "a" is a gap for every reader, and is reported. */
+export async function expectSecondEventDamaged({ events, checks, export: write }: Stores): Promise<void> {
+  const expected = ['1', 'WRITE_FAILED 2-2', '3'];
+  expect(numbers(await events.read(0, 9))).toEqual(expected);
+  expect(numbers(await events.readOf('a', { order: 'OLDEST_FIRST', at: 0, max: 9 }))).toEqual(expected);
+  expect(numbers(await events.newest('a', 9))).toEqual(['3', '1']);
+  const parser = new SnapshotParser();
+  const backedUp: string[] = [];
+  await write(
+    async (bytes) => void backedUp.push(...numbers(parser.push(bytes).events?.map(({ item }) => item) ?? [])),
+  );
+  expect(backedUp).toEqual(expected);
+  expect(checks.damage.list()).toMatchObject([{ message: expect.stringContaining('1 damaged event') }]);
 }

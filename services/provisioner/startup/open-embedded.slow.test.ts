@@ -4,10 +4,16 @@ import { expect, test, vi } from 'vitest';
 import { numbers } from '../../../test/support/harnesses/event-log-harness.ts';
 import { absent } from '../../../test/support/keyed-store-suite.ts';
 import { event } from '../../../test/support/provisioning-events.ts';
-import { openTestStores } from '../../../test/support/store-suite.ts';
+import {
+  commit,
+  expectSecondEventDamaged,
+  openTestStores,
+  times,
+} from '../../../test/support/store-suite.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { resolveStart } from '../state/events/watch/start.ts';
 import { readHighWaterMark } from '../state/store/local/high-water-mark.ts';
+import { LmdbFile, type Tables } from '../state/store/local/lmdb-file.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 
@@ -178,4 +184,47 @@ test('a journal whose time has changed is not damaged', async () => {
   utimesSync(join(dataDir, 'keyed.journal'), 1, 1);
   await checks.repair();
   expect(checks.damage.list()).toEqual([]);
+});
+
+/** Creates a stopped store with three events, and changes its log. */
+async function withChangedLog(change: (tables: Tables) => Promise<unknown>) {
+  const dataDir = temporaryDirectory();
+  const stores = await start(dataDir);
+  await commit(stores.events, times(3));
+  await stores.close();
+  const file = new LmdbFile(join(dataDir, 'events'));
+  await change(file.tables());
+  await file.close();
+  return { dataDir, logId: stores.events.logId };
+}
+
+test.each([
+  ['kind', () => 0],
+  ["header's length", () => 9],
+  ['identity', (record: Buffer) => record.indexOf('\0a\0') + 1],
+  ['content', (record: Buffer) => record.length - 20],
+])('a flipped bit in the %s of an event costs only that event, also once it expires', async (_, offsetIn) => {
+  const { dataDir, logId } = await withChangedLog(({ events }) => {
+    const record = Buffer.from(events.get(2) ?? []);
+    record.writeUInt8(record.readUInt8(offsetIn(record)) ^ 0x04, offsetIn(record));
+    return events.put(2, record);
+  });
+  const stores = await openTestStores({ dataDir, maxCount: 3 });
+  expect(stores.checks.damage.list()).toMatchObject([{ file: 'events/data.mdb' }]);
+  await expectSecondEventDamaged(stores);
+  await commit(stores.events, times(3));
+  await expect.poll(() => stores.events.first, { timeout: 60_000 }).toBe(4);
+  await stores.close();
+  const { events, checks } = await start(dataDir);
+  expect([events.logId, checks.damage.list()]).toEqual([logId, []]);
+});
+
+test("a log whose index lacks an event is replaced, because the node's readers would miss that event", async () => {
+  const { dataDir, logId } = await withChangedLog(async ({ timelines }) => {
+    await timelines.remove(['a', 2]);
+    await timelines.put(['c', 2], Buffer.from([1]));
+  });
+  const { events, checks } = await start(dataDir);
+  expect(events.logId).not.toBe(logId);
+  expect(checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
 });

@@ -15,9 +15,11 @@ const timeoutMs = 59_000;
 
 export async function deliver(stores: Stores, receiver: Receiver, settings: object = {}) {
   const delays: number[] = [];
+  let expire = () => {};
   const clock: Clock = {
     ...systemClock,
     setTimer: (ms, callback) => {
+      if (ms === timeoutMs) expire = callback;
       if (ms >= 500 && ms !== timeoutMs) delays.push(ms);
       return systemClock.setTimer(ms === timeoutMs ? ms : Math.min(ms, 10), callback);
     },
@@ -45,7 +47,14 @@ export async function deliver(stores: Stores, receiver: Receiver, settings: obje
   const [webhook] = webhooks.all;
   if (webhook === undefined) throw new Error('there is no webhook');
   const untilFailing = () => expect.poll(() => webhook.status().cursor.failures).toBeGreaterThan(0);
-  return { webhook, delays, untilFailing, scrape: () => metrics.registry.metrics() };
+  return {
+    webhook,
+    delays,
+    untilFailing,
+    scrape: () => metrics.registry.metrics(),
+    /** Makes the current request time out. */
+    expire: () => expire(),
+  };
 }
 
 export async function setUp(maxCount?: number) {
