@@ -201,7 +201,7 @@ export async function createApp(
 
   const stopping = sharedAbortController();
   let haveRunsEnded = false;
-  let isLogLost = false;
+  let isStoreLost = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
@@ -225,11 +225,12 @@ export async function createApp(
     .add('candidates', () => publishing?.publisher.close())
     .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
-    .add('event log', () => {
+    .add('event log', async () => {
       // A run that outlasts its phase cannot publish its result.
       if (!haveRunsEnded) eventLog.appendGap();
-      isLogLost = stores.checks.findLoss() !== undefined;
-      return stores.close();
+      await stores.checks.repair();
+      isStoreLost = stores.checks.findLoss() !== undefined;
+      await stores.close();
     })
     .add('traces', () => tracer?.close());
   let exitCode = 0;
@@ -240,7 +241,7 @@ export async function createApp(
     const discardedBefore = records.unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     const hasLostEvents =
-      !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten || isLogLost;
+      !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten || isStoreLost;
     const { pending, discarded } = records.unlogged;
     const areRecordsStored =
       records.storeError === undefined && pending === 0 && discarded === discardedBefore;

@@ -1,7 +1,7 @@
 // Damages each file of a single provisioner's data_dir in four ways, while it runs and while it is stopped, and checks
 // that nothing is lost or that the site reports the file.
 //
-// Two cases are stated limits, and have no cell: a flip after which an event still decodes, and a whole directory that
+// Two cases are stated limits, and have no cell: a flip after which an event of 0.7.0 still decodes, and a whole directory that
 // goes back at once.
 
 import { mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
@@ -50,7 +50,7 @@ const table: Readonly<Record<string, Readonly<Record<'running' | 'stopped', Row>
   },
   'events.head': {
     running: ['REPAIRED', 'REPAIRED', 'REPAIRED', 'REPAIRED'],
-    stopped: ['NO_PROBLEM', 'KEPT', 'KEPT', 'KEPT'],
+    stopped: ['NO_PROBLEM', 'REPAIRED', 'REPAIRED', 'REPAIRED'],
   },
   'keyed.journal': {
     running: ['REPAIRED', 'REPAIRED', 'REPAIRED', 'REPAIRED'],

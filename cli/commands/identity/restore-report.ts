@@ -49,7 +49,7 @@ type Command = (...words: string[]) => Line;
 
 function firstSteps({ isPublishing, needsApply }: RestoredSite, command: Command): Line[] {
   const revocations = [
-    'The store was restored or has failed over, so it may lack later changes. No node reveals a lost revocation or retirement, so repeat those first. Also revoke the limited tokens that were used since, because they have regained those uses:',
+    'The store was restored, has failed over or was damaged, so it may lack later changes. No node reveals a lost revocation or retirement, so repeat those first. Also revoke the limited tokens that were used since, because they have regained those uses:',
     command('token', 'revoke', 'TOKEN'),
     command('operator', 'revoke', 'NAME'),
     command('identity', 'retire', 'NAME'),

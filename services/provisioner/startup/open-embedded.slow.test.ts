@@ -228,3 +228,17 @@ test("a log whose index lacks an event is replaced, because the node's readers w
   expect(events.logId).not.toBe(logId);
   expect(checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
 });
+
+test('a running store whose data_dir is deleted writes its entries again, and reports while it cannot', async () => {
+  const { dataDir } = await stopped();
+  const { checks, close } = await start(dataDir);
+  rmSync(dataDir, { recursive: true });
+  mkdirSync(join(dataDir, 'keyed.journal.new'), { recursive: true });
+  await checks.repair();
+  expect(checks.findLoss()).toContain('keyed.journal');
+  rmSync(dataDir, { recursive: true });
+  await close();
+  const next = await start(dataDir);
+  expect(await next.keyed.count('s')).toBe(1);
+  expect(next.checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
+});

@@ -1,5 +1,7 @@
 // Opens a single provisioner's stores in data_dir, and decides what the loss of each file means.
 
+import { mkdir } from 'node:fs/promises';
+import { messageOf } from '../../../shared/errors.ts';
 import { EventLog } from '../state/events/log/event-log.ts';
 import { flushBeforeRead } from '../state/events/log/event-store.ts';
 import { DamageList } from '../state/store/damage.ts';
@@ -51,9 +53,16 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
     damage.report(store.damage);
   onFailure.move();
 
+  let repairError: string | undefined;
   const repair = async () => {
-    // The stores report their own write errors, and the next call tries again.
-    await Promise.allSettled([keyed, records, pause, webhooks, marks].map((each) => each.repair()));
+    // Memory may hold the only copy of the names and secrets.
+    if (store.findLoss() !== undefined) await mkdir(dataDir).catch(() => {});
+    const results = await Promise.allSettled(
+      [keyed, records, pause, webhooks, marks].map((each) => each.repair()),
+    );
+    const failure = results.find((each) => each.status === 'rejected');
+    repairError =
+      failure && `a file cannot be written again, so a restart would lose data: ${messageOf(failure.reason)}`;
   };
   await marks.start();
   await repair();
@@ -79,7 +88,7 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
     checks: {
       damage,
       repair: async () => (isClosing ? undefined : repair()),
-      findLoss: () => store.findLoss(),
+      findLoss: () => repairError ?? store.findLoss(),
     },
     export: (sink) =>
       flushBeforeRead(events, clock).then(() =>

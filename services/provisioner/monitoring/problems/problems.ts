@@ -168,8 +168,7 @@ function damageProblems({ damage, enrolmentClosure }: ProblemSources): FoundProb
   const cause = enrolmentClosure === undefined ? undefined : damage?.causeOfRestore;
   const untilOpened = {
     severity: 'CRITICAL',
-    advice:
-      'Check the disk, and what else writes to `data_dir`. Then restore a backup, or run `slipway identity open`.',
+    advice: 'Check the disk, and what else writes to `data_dir`. Then run `slipway identity open`.',
   } as const;
   return [
     ...(cause === undefined

@@ -16,7 +16,7 @@ export interface StoreChecks {
   readonly damage: DamageList;
   /** Writes each file again from memory if it has vanished or changed. Never rejects. */
   repair(): Promise<void>;
-  /** Returns why new events are lost although their writes succeed, or undefined if they are not. */
+  /** Returns why a restart would lose data although writes succeed, or undefined if it would not. */
   findLoss(): string | undefined;
 }
 

@@ -18,6 +18,11 @@ import type { LmdbStore } from './lmdb-store.ts';
 import { MarkWriter } from './mark-writer.ts';
 import { pauseFileName } from './pause-file.ts';
 
+const damagedHead = {
+  file: markFile,
+  message: `${markFile} was damaged or an older copy, and has been written again`,
+};
+
 export class StoreMarks {
   /** True if the last stop was not clean, so that it may have lost buffered events. */
   readonly wasOpen: boolean;
@@ -34,23 +39,28 @@ export class StoreMarks {
     const dataDir = dirname(log.folder);
     const head = await readHighWaterMark(dataDir);
     // Deleting the file is how an operator declares a move, or accepts a loss.
-    if (head === undefined && existsSync(join(dataDir, markFile)))
-      damage.report({ file: markFile, message: `${markFile} was damaged, and has been written again` });
+    if (head === undefined && existsSync(join(dataDir, markFile))) damage.report(damagedHead);
     return new StoreMarks(log, damage, head);
   }
 
   private constructor(log: LmdbStore, damage: DamageList, head: HighWaterMark | undefined) {
     const copy = parseMark(log.storedMark);
-    this.wasOpen = head === undefined ? copy?.isOpen === true : head.isOpen === true || head.last < log.last;
+    const isHeadOlder = head !== undefined && copy !== undefined && isOlder(head, copy);
+    if (isHeadOlder) damage.report(damagedHead);
+    const newest = isHeadOlder ? undefined : head;
+    this.wasOpen =
+      newest === undefined ? copy?.isOpen === true : newest.isOpen === true || newest.last < log.last;
     this.hasHead = head?.logId === log.logId;
     this.#log = log;
     this.#damage = damage;
     this.#writer = new MarkWriter(dirname(log.folder), () => this.#current);
     this.#copyId = copyIdOf(log.folder);
     this.#files = { ...head?.files };
-    // The pause's position is a checksum, so a copy that lags says nothing about it.
     for (const [file, position = 0] of Object.entries(copy?.files ?? {}))
-      if (file !== pauseFileName) this.#files[file] = Math.max(position, this.#files[file] ?? 0);
+      this.#files[file] = Math.max(position, this.#files[file] ?? 0);
+    // The pause's position is a checksum, so it needs an exact mark. The copy is exact only after a clean stop.
+    const exact = newest ?? (copy?.isOpen ? undefined : copy);
+    this.#files[pauseFileName] = exact?.files?.[pauseFileName];
   }
 
   /** Returns the mark of a file in data_dir. */
@@ -96,4 +106,9 @@ export class StoreMarks {
     const { logId, last } = this.#log;
     return { logId, last, copyId: this.#copyId, isOpen: this.#isOpen, files: this.#files };
   }
+}
+
+/** A start and a stop sync events.head, so a crash can leave it behind the log's copy only if both are open. */
+function isOlder(head: HighWaterMark, copy: HighWaterMark): boolean {
+  return head.logId === copy.logId && head.last < copy.last && !(head.isOpen && copy.isOpen);
 }

@@ -48,6 +48,7 @@ export class WebhookFile implements WebhookStore {
   #cursors: Promise<Map<string, WebhookCursor>> | undefined;
   #position = 0;
   #hasLostCursors = false;
+  #needsRepair = false;
   /** The file's content. Undefined before the first write, and after one that failed. */
   #written: string | undefined;
   /** The write that has not started yet, which all further changes share. */
@@ -89,9 +90,10 @@ export class WebhookFile implements WebhookStore {
     const isIntact = await this.#lock.use(
       async () => this.#written === undefined || this.#written === (await this.#readText()),
     );
-    if (isIntact) return;
-    this.#mark.report(changedInUse);
-    await this.#write(await this.#load());
+    if (!isIntact) this.#mark.report(changedInUse);
+    this.#needsRepair ||= !isIntact;
+    if (this.#needsRepair) await this.#write(await this.#load());
+    this.#needsRepair = false;
   }
 
   #load(): Promise<Map<string, WebhookCursor>> {
