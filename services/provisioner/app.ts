@@ -201,7 +201,6 @@ export async function createApp(
 
   const stopping = sharedAbortController();
   let haveRunsEnded = false;
-  let isStoreLost = false;
   const phases = new ShutdownPhases(clock)
     .add('changes', () => publishing?.changes.close())
     .add('rollouts', () => rollouts?.close())
@@ -225,12 +224,10 @@ export async function createApp(
     .add('candidates', () => publishing?.publisher.close())
     .add('profiles', () => profiles?.close())
     .add('credentials', () => trust.close())
-    .add('event log', async () => {
+    .add('event log', () => {
       // A run that outlasts its phase cannot publish its result.
       if (!haveRunsEnded) eventLog.appendGap();
-      await stores.checks.repair();
-      isStoreLost = stores.checks.findLoss() !== undefined;
-      await stores.close();
+      return stores.close();
     })
     .add('traces', () => tracer?.close());
   let exitCode = 0;
@@ -241,7 +238,10 @@ export async function createApp(
     const discardedBefore = records.unlogged.discarded;
     await phases.run(config.shutdown_grace, log);
     const hasLostEvents =
-      !haveRunsEnded || eventLog.status.lost > lostBefore || eventLog.hasUnwritten || isStoreLost;
+      !haveRunsEnded ||
+      eventLog.status.lost > lostBefore ||
+      eventLog.hasUnwritten ||
+      stores.checks.loss !== undefined;
     const { pending, discarded } = records.unlogged;
     const areRecordsStored =
       records.storeError === undefined && pending === 0 && discarded === discardedBefore;

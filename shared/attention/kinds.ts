@@ -55,7 +55,7 @@ export const problemKinds = {
     meaning:
       'A file in `data_dir` or a stored event was [damaged, deleted or replaced](site.md#damaged-files). This is critical while it keeps enrolment closed',
     advice:
-      'Check the disk, and what else writes to the store. A restart of the provisioner then ends the problem, but a damaged event is reported until it expires.',
+      'Check the disk, and what else writes to the store. Then restart the provisioner to end the problem. It returns while the log has a damaged event.',
   },
   SIGNER_UNAVAILABLE: {
     severity: 'CRITICAL',

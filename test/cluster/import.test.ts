@@ -2,12 +2,14 @@
 // node, then a pause.
 
 import { execFileSync } from 'node:child_process';
-import { cpSync, existsSync, readdirSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, readdirSync, rmSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { allPartitions, partitionOf } from '../../services/provisioner/model/partition.ts';
+import { formatMark } from '../../services/provisioner/state/store/local/high-water-mark.ts';
 import { EventType } from '../../shared/gen/slipway/provisioner/v1/events.ts';
 import { slipway } from '../support/fakes/fake-terminal.ts';
+import { numbers } from '../support/harnesses/event-log-harness.ts';
 import { absent, awkwardValue, claim, stored } from '../support/keyed-store-suite.ts';
 import { nodeRecord } from '../support/node-records.ts';
 import { memberAt, sharedPostgres } from '../support/postgres/fixture.ts';
@@ -97,6 +99,33 @@ it.each(['open', 'closed'])('leaves enrolment %s, even if it reads a copy of dat
   expect(events.logId).toBe(source.events.logId);
   expect((await keyed.get('site', 'enrolment'))?.value).toEqual(enrolment);
 });
+
+it('adds a gap if the provisioner did not stop cleanly', async () => {
+  const { url } = await postgres().createDatabase();
+  const dataDir = temporaryDirectory();
+  const source = await openTestStores({ dataDir });
+  await commit(source.events, ['a']);
+  await source.close();
+  const head = formatMark({ logId: source.events.logId, last: 1, isOpen: true, files: {} });
+  writeFileSync(join(dataDir, 'events.head'), head);
+  await runImport(url, dataDir);
+  const { events } = await openTestStores({ member: memberAt(url) });
+  expect(numbers(await events.read(0, 9))).toEqual(['1', 'WRITE_FAILED 2-2']);
+});
+
+it.each([[[]], [['events.head']]])(
+  'refuses a keyed journal that has lost writes, also without %j',
+  async (lost) => {
+    const { url } = await postgres().createDatabase();
+    const { dataDir } = await keyedDataDir();
+    truncateSync(join(dataDir, 'keyed.journal'), 1_000);
+    for (const name of lost) rmSync(join(dataDir, name));
+    expect(await runImport(url, dataDir)).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('keyed.journal'),
+    });
+  },
+);
 
 async function keyedDataDir(): Promise<{ dataDir: string; version: string }> {
   const dataDir = temporaryDirectory();

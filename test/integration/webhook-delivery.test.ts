@@ -262,6 +262,20 @@ it.each([
   },
 );
 
+it('returns to larger batches after an outage, although every response is slow', async () => {
+  const { stores, receiver } = await setUp();
+  await stores.webhooks.create(['cmdb'], newCursor(stores.events.logId, 0));
+  await commit(stores.events, times(34));
+  const { delay } = await deliver(stores, receiver, { batch: 4 });
+  receiver.answer = () => {
+    delay();
+    return receiver.requests.length <= 5 ? 503 : 204;
+  };
+  await expect.poll(() => receiver.stored.size).toBe(34);
+  const sizes = receiver.requests.map(({ events }) => events.length).join('');
+  expect(sizes).toBe(`44421${'1'.repeat(10)}${'2'.repeat(10)}4`);
+});
+
 it('reports the lag of a backlog between two requests, and none once it is delivered', async () => {
   const { stores, receiver } = await setUp();
   const { webhook, untilFailing } = await deliver(stores, receiver);

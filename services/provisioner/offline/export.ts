@@ -4,13 +4,14 @@ import { messageOf } from '../../../shared/errors.ts';
 import type { RestoreTarget } from '../restore/pending-restore.ts';
 import { damageWarning, databaseFile } from '../state/store/damage.ts';
 import { eventCheck } from '../state/store/damaged-events.ts';
-import { readHighWaterMark, readOnlyMark } from '../state/store/local/high-water-mark.ts';
+import { readHeadMarks } from '../state/store/local/high-water-mark.ts';
 import { fileName, hasKeyedJournal, lostWrites } from '../state/store/local/keyed-journal.ts';
 import { LmdbLoadError } from '../state/store/local/lmdb-library.ts';
 import { MarkedPause } from '../state/store/local/marked-pause.ts';
 import { hasEmbeddedLog, LogInUseError, logFileName, openExistingStore } from '../state/store/local/open.ts';
 import { PauseFile, pauseFileName } from '../state/store/local/pause-file.ts';
 import { withJournals } from '../state/store/local/scan-journals.ts';
+import { StoreMarks } from '../state/store/local/store-marks.ts';
 import { Database } from '../state/store/postgres/database.ts';
 import { exportDatabase, exportJournals } from '../state/store/snapshot/export.ts';
 import type { SnapshotSink } from '../state/store/snapshot/format.ts';
@@ -64,10 +65,10 @@ export async function exportFromDataDir(
   });
   try {
     // The journals are only appended to or replaced, so they can be read without the log's lock.
-    const mark = await readHighWaterMark(dataDir);
-    const pause = await MarkedPause.open(new PauseFile(dataDir), readOnlyMark(mark, pauseFileName));
     using damage = damageWarning(store.log);
-    return await withJournals(store, progress, async (journals) => {
+    const marks = await (log === undefined ? readHeadMarks(dataDir) : StoreMarks.read(log, damage));
+    const pause = await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName));
+    return await withJournals({ ...store, marks }, progress, async (journals) => {
       await exportJournals({ log, pause, check: eventCheck(logFileName, damage) }, journals, sink);
       return { whyNoEvents, isInUse, loss: journals.isBehind ? `${fileName} ${lostWrites}` : undefined };
     });

@@ -7,7 +7,7 @@ import { type Revocation, revocationSchema } from '../operator/revocations.ts';
 import type { RestoreTarget } from '../restore/pending-restore.ts';
 import type { KeyedRow } from '../state/store/keyed-rows.ts';
 import { type SiteKey, type SpaceName, siteSpace } from '../state/store/keyed-store.ts';
-import { readHighWaterMark, readOnlyMark } from '../state/store/local/high-water-mark.ts';
+import { readHeadMarks } from '../state/store/local/high-water-mark.ts';
 import { isIntact, LineCounter, parseLine, readLines } from '../state/store/local/journal-lines.ts';
 import { checkLine, type Entry, fileName, lostWritesError } from '../state/store/local/keyed-journal.ts';
 import { readMarkedLogId } from '../state/store/local/open.ts';
@@ -72,7 +72,7 @@ export async function readStoredRevocations({
 async function readDataDir(dataDir: string): Promise<Contents | undefined> {
   const path = join(dataDir, fileName);
   const rows: Row[] = [];
-  const counter = new LineCounter(readOnlyMark(await readHighWaterMark(dataDir), fileName));
+  const counter = new LineCounter((await readHeadMarks(dataDir)).of(fileName));
   for await (const lines of readLines(path)) {
     for (const line of lines) {
       if (!counter.count(line)) break;

@@ -1,4 +1,5 @@
-import { cpSync, mkdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, truncateSync, utimesSync, writeFileSync } from 'node:fs';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { numbers } from '../../../test/support/harnesses/event-log-harness.ts';
@@ -235,10 +236,57 @@ test('a running store whose data_dir is deleted writes its entries again, and re
   rmSync(dataDir, { recursive: true });
   mkdirSync(join(dataDir, 'keyed.journal.new'), { recursive: true });
   await checks.repair();
-  expect(checks.findLoss()).toContain('keyed.journal');
+  expect(checks.loss).toContain('keyed.journal');
   rmSync(dataDir, { recursive: true });
   await close();
   const next = await start(dataDir);
   expect(await next.keyed.count('s')).toBe(1);
   expect(next.checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
+});
+
+test.each([[[]], [['events']]])(
+  'a write that only events.head knows of is not lost silently by deleting it, also without %j',
+  async (lost) => {
+    const { dataDir, head } = await stopped();
+    const two = await start(dataDir);
+    const restore = save(dataDir, 'keyed.journal');
+    await two.keyed.put('s', 'revoked', 1, absent);
+    await two.crash();
+    restore();
+    for (const name of lost) rmSync(join(dataDir, name), { recursive: true });
+    await expect(start(dataDir)).rejects.toThrow('an older copy');
+    rmSync(head);
+    expect((await start(dataDir)).checks.damage.causeOfRestore).toMatchObject({ file: 'keyed.journal' });
+  },
+);
+
+test.each([rmSync, truncateSync])('a journal is repaired after %o during a write', async (damage) => {
+  const { dataDir } = await stopped();
+  const stores = await start(dataDir);
+  await using file = await open(import.meta.filename);
+  const sync = vi.spyOn(Object.getPrototypeOf(file), 'datasync');
+  sync.mockImplementationOnce(async () => damage(join(dataDir, 'keyed.journal')));
+  await stores.keyed.put('s', 'second', 1, absent);
+  sync.mockRestore();
+  await stores.keyed.put('s', 'third', 1, absent);
+  expect(stores.checks.damage.list()).toMatchObject([{ file: 'keyed.journal' }]);
+  await stores.close();
+  expect(await (await start(dataDir)).keyed.count('s')).toBe(3);
+});
+
+test('a lost log is reported once, and not again after a move', async () => {
+  const { dataDir, head } = await stopped();
+  rmSync(join(dataDir, 'events'), { recursive: true });
+  const first = await start(dataDir);
+  expect(first.checks.damage.list()).toMatchObject([{ file: 'events/data.mdb' }]);
+  await first.close();
+  rmSync(head);
+  expect((await start(dataDir)).checks.damage.list()).toEqual([]);
+});
+
+test("a changed ID in the log's file counts as damage", async () => {
+  const { dataDir } = await withChangedLog(({ root }) =>
+    root.put('origin', Buffer.from(String(root.get('origin')).replace('"logId":"', '"logId":"0'))),
+  );
+  expect((await start(dataDir)).checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
 });

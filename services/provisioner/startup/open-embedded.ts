@@ -35,6 +35,8 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
   onFailure.defer(() => store.close());
   const damage = new DamageList(log);
   const marks = await StoreMarks.read(store, damage);
+  // The operator may answer a refusal by deleting events.head, and the loss must still be known then.
+  onFailure.defer(() => marks.copyToLog().catch(() => {}));
   const [records, keyed, pause] = await Promise.all([
     openRecordJournal(dataDir, log, marks.of(recordsFileName)),
     openKeyedJournal(dataDir, log, marks.of(keyedFileName)),
@@ -43,26 +45,28 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
   const webhooks = new WebhookFile(dataDir, marks.of(webhookFileName));
   if (keyed.isBehind) {
     // A restored site would accept a revoked operator, so a person must agree first, by deleting events.head.
-    if (marks.hasHead) throw lostWritesError(dataDir);
+    if (marks.isOriginal) throw lostWritesError(dataDir);
     await countAsRestored(store, { file: keyedFileName, message: `${keyedFileName} ${lostWrites}` });
   }
   keyed.convertRows(storeIdConverter(dataDir, store.logId));
   damage.causeOfRestore = store.damage;
   // A site without node keys has no enrolment to close, which would otherwise report the cause.
-  if (store.damage && !marks.hasHead && (await keyed.get(siteSpace, 'enrolment')) === undefined)
+  if (store.damage && marks.isLogIdNew && (await keyed.get(siteSpace, 'enrolment')) === undefined)
     damage.report(store.damage);
   onFailure.move();
 
-  let repairError: string | undefined;
+  let loss: string | undefined;
   const repair = async () => {
+    const lossOfLog = store.findLoss();
     // Memory may hold the only copy of the names and secrets.
-    if (store.findLoss() !== undefined) await mkdir(dataDir).catch(() => {});
+    if (lossOfLog !== undefined) await mkdir(dataDir).catch(() => {});
     const results = await Promise.allSettled(
       [keyed, records, pause, webhooks, marks].map((each) => each.repair()),
     );
     const failure = results.find((each) => each.status === 'rejected');
-    repairError =
-      failure && `a file cannot be written again, so a restart would lose data: ${messageOf(failure.reason)}`;
+    loss = failure
+      ? `a file cannot be written again, so a restart would lose data: ${messageOf(failure.reason)}`
+      : lossOfLog;
   };
   await marks.start();
   await repair();
@@ -88,7 +92,9 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
     checks: {
       damage,
       repair: async () => (isClosing ? undefined : repair()),
-      findLoss: () => repairError ?? store.findLoss(),
+      get loss() {
+        return loss;
+      },
     },
     export: (sink) =>
       flushBeforeRead(events, clock).then(() =>

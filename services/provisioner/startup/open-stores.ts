@@ -93,7 +93,7 @@ async function openShared(config: StoreConfig, member: MemberConfig, context: St
     ownership,
     webhooks: new PostgresWebhookStore(postgres.database),
     database: events.health,
-    checks: { damage, repair: () => highWaterMark.repair(), findLoss: () => undefined },
+    checks: { damage, repair: () => highWaterMark.repair(), loss: undefined },
     export: (sink) =>
       flushBeforeRead(events, clock).then(() => exportDatabase(postgres.database, check, sink)),
     close: async () => {

@@ -16,8 +16,10 @@ const timeoutMs = 59_000;
 export async function deliver(stores: Stores, receiver: Receiver, settings: object = {}) {
   const delays: number[] = [];
   let expire = () => {};
+  let skippedMs = 0;
   const clock: Clock = {
     ...systemClock,
+    monotonic: () => systemClock.monotonic() + skippedMs,
     setTimer: (ms, callback) => {
       if (ms === timeoutMs) expire = callback;
       if (ms >= 500 && ms !== timeoutMs) delays.push(ms);
@@ -54,6 +56,10 @@ export async function deliver(stores: Stores, receiver: Receiver, settings: obje
     scrape: () => metrics.registry.metrics(),
     /** Makes the current request time out. */
     expire: () => expire(),
+    /** Makes the current request take almost as long as it may. */
+    delay: () => {
+      skippedMs += 0.9 * timeoutMs;
+    },
   };
 }
 

@@ -14,17 +14,12 @@ export class StoreProbe {
   /** The keyed store, with its writes observed. */
   readonly keyed: KeyedStore;
   readonly #dataDir: string | undefined;
-  readonly #checks: Pick<StoreChecks, 'repair' | 'findLoss'>;
-  #lossError: string | undefined;
+  readonly #checks: Pick<StoreChecks, 'repair' | 'loss'>;
   #writeError: string | undefined;
   #diskError: string | undefined;
 
   /** @param dataDir undefined if the stores are in a database */
-  constructor(
-    store: KeyedStore,
-    dataDir: string | undefined,
-    checks: Pick<StoreChecks, 'repair' | 'findLoss'>,
-  ) {
+  constructor(store: KeyedStore, dataDir: string | undefined, checks: Pick<StoreChecks, 'repair' | 'loss'>) {
     const failed = (error: unknown): never => {
       if (error instanceof StoreError) this.#writeError = error.message;
       throw error;
@@ -44,13 +39,12 @@ export class StoreProbe {
   }
 
   get error(): string | undefined {
-    return this.#lossError ?? this.#writeError ?? this.#diskError;
+    return this.#checks.loss ?? this.#writeError ?? this.#diskError;
   }
 
   /** Repairs the files, checks the free space and, after a failure, tries a write. @throws the store's error */
   async poll(): Promise<void> {
     await this.#checks.repair();
-    this.#lossError = this.#checks.findLoss();
     const disk = this.#dataDir && (await statfs(this.#dataDir).catch(() => undefined));
     // Some file systems report no size.
     const isFull = disk && disk.blocks > 0 && disk.bavail === 0;

@@ -56,6 +56,9 @@ const timeoutStatuses = [408, 504];
 /** A receiver can also end a long request with an error, or by closing the connection. */
 const maxFailuresOfBatch = 3;
 
+/** A receiver can be slow whatever the size, so a larger batch is also tried after this many full ones. */
+const batchesBeforeGrowth = 10;
+
 /** The shortest wait before a summary, so that events that occur together share it. */
 const gatherMs = 2_000;
 
@@ -68,8 +71,10 @@ export class Delivery {
   #interrupt = new AbortController();
   /** The number of events of a split batch that are still to be sent, one per request. */
   #singles = 0;
-  /** The size of the next batch. It halves if a batch may be too large, and doubles after a quick response. */
+  /** The size of the next batch. It halves if a batch may be too large. */
   #batchSize: number;
+  /** The number of batches of that size that have been delivered. */
+  #fullBatches = 0;
 
   constructor(options: DeliveryOptions, claimed: ClaimedCursor) {
     this.#options = options;
@@ -189,6 +194,7 @@ export class Delivery {
         if (isBatch && rejectionStatuses.includes(result.status)) return this.#split(message);
         if (isBatch && this.#mayBeTooLarge(result)) {
           this.#batchSize = Math.ceil(message.events.length / 2);
+          this.#fullBatches = 0;
           return;
         }
       } catch (error) {
@@ -203,11 +209,18 @@ export class Delivery {
     );
   }
 
+  /** Doubles the size if twice as many events would fit into the timeout, or if it is time to try. */
+  #growBatch(durationMs: number): void {
+    const { timeout, batch } = this.#options.settings;
+    this.#fullBatches += 1;
+    if (2 * durationMs >= timeout && this.#fullBatches < batchesBeforeGrowth) return;
+    this.#batchSize = Math.min(2 * this.#batchSize, batch);
+    this.#fullBatches = 0;
+  }
+
   #delivered(message: Message, durationMs: number): void {
-    const { settings, observer, repeats, clock, log } = this.#options;
-    // Twice as many events would then take at most half of the timeout.
-    const isQuick = message.events.length >= this.#batchSize && durationMs < settings.timeout / 4;
-    if (isQuick) this.#batchSize = Math.min(2 * this.#batchSize, settings.batch);
+    const { observer, repeats, clock, log } = this.#options;
+    if (message.events.length >= this.#batchSize) this.#growBatch(durationMs);
     const { failures } = this.#cursor;
     if (failures > 0) log.info({ event: 'webhook_recovered', failures }, 'the receiver accepts events again');
     this.#advance(message);

@@ -75,7 +75,7 @@ export class Webhooks {
   /**
    * Stores the start of each new webhook, so that it misses no event while it waits for an owner.
    *
-   * @throws StartError if the stored cursors are damaged
+   * @throws StartError if the stored cursors cannot be read
    */
   async register(): Promise<void> {
     const { store, log } = this.#options;

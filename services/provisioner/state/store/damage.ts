@@ -16,8 +16,8 @@ export interface StoreChecks {
   readonly damage: DamageList;
   /** Writes each file again from memory if it has vanished or changed. Never rejects. */
   repair(): Promise<void>;
-  /** Returns why a restart would lose data although writes succeed, or undefined if it would not. */
-  findLoss(): string | undefined;
+  /** Why a restart would lose data although writes succeed, as of the last repair. Closing the store repairs too. */
+  readonly loss: string | undefined;
 }
 
 export class DamageList {
@@ -41,15 +41,13 @@ export class DamageList {
   }
 }
 
-/** Collects the damage that a command finds in one file, and warns of the last report when it is disposed. */
+/** Collects the damage that a command finds, and warns once for each file when it is disposed. */
 export function damageWarning(log: Pick<Logger, 'warn'>): Pick<DamageList, 'report'> & Disposable {
-  let last: Damage | undefined;
+  const found = new DamageList({ warn: () => {} });
   return {
-    report(damage) {
-      last = damage;
-    },
+    report: (damage) => found.report(damage),
     [Symbol.dispose]() {
-      if (last !== undefined) log.warn({ event: 'store_damaged', file: last.file }, last.message);
+      for (const { file, message } of found.list()) log.warn({ event: 'store_damaged', file }, message);
     },
   };
 }

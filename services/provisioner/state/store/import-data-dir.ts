@@ -2,20 +2,22 @@
 
 import { StartError } from '../../../../shared/process/start-error.ts';
 import type { Secret } from '../../../../shared/trust/secret.ts';
-import { damageWarning } from './damage.ts';
+import { type Damage, damageWarning } from './damage.ts';
 import { type CheckItem, eventCheck } from './damaged-events.ts';
-import { type FileMark, readHighWaterMark, readOnlyMark } from './local/high-water-mark.ts';
-import { lostWritesError } from './local/keyed-journal.ts';
+import type { KeyedRow } from './keyed-rows.ts';
+import { fileName as keyedFileName } from './local/keyed-journal.ts';
 import { MarkedPause } from './local/marked-pause.ts';
 import { logFileName, type OpenOptions, openExistingStore } from './local/open.ts';
 import { PauseFile, pauseFileName } from './local/pause-file.ts';
 import { type Journals, withJournals } from './local/scan-journals.ts';
+import { StoreMarks } from './local/store-marks.ts';
 import { storeIdConverter } from './local/timestamped-store-ids.ts';
 import { WebhookFile, webhookFileName } from './local/webhook-file.ts';
 import { type LogStore, readBatches } from './log-store.ts';
 import { DatabaseError } from './postgres/database.ts';
 import { type CopiedCounts, importInto } from './postgres/import.ts';
 import { openDatabase } from './postgres/open-database.ts';
+import type { StoredRecord } from './record.ts';
 import type { ImportSource, Progress, StoreBatch } from './transfer.ts';
 
 export interface ImportResult extends Readonly<CopiedCounts> {
@@ -37,28 +39,23 @@ export async function importDataDir(
   // The open log keeps a provisioner from starting in this data_dir.
   const log = await openExistingStore(options);
   try {
-    const mark = await readHighWaterMark(dataDir);
+    const refuse = ({ file }: Pick<Damage, 'file'>) => {
+      throw new StartError(`${file} is damaged; start the provisioner on ${dataDir} first, and then stop it`);
+    };
+    const marks = await StoreMarks.read(log, { report: refuse });
+    const { logId, removed } = log;
     // As at a provisioner's start, a gap stands for the events that a crash may have lost.
-    const gap = { kind: 'GAP', first: log.last + 1, last: log.last + 1, at: options.clock.now() } as const;
-    if (mark?.isOpen) await log.write({ added: [gap], removed: [] });
-    const { logId, removed, last } = log;
-    const markOf = (file: string): FileMark => ({
-      ...readOnlyMark(mark, file),
-      report: () => {
-        throw new StartError(
-          `${file} is damaged; to repair it, start the provisioner on ${dataDir} and stop it`,
-        );
-      },
-    });
-    const pause = await (await MarkedPause.open(new PauseFile(dataDir), markOf(pauseFileName))).load();
-    const webhooks = await new WebhookFile(dataDir, markOf(webhookFileName)).list();
+    const last = log.last + (marks.wasOpen ? 1 : 0);
+    const pause = await (await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName))).load();
+    const webhooks = await new WebhookFile(dataDir, marks.of(webhookFileName)).list();
     using damage = damageWarning(options.log);
-    return await withJournals(options, progress, async (journals) => {
-      if (journals.isBehind) throw lostWritesError(dataDir);
+    const events = eventsOf(log, last, eventCheck(logFileName, damage), options.clock.now());
+    return await withJournals({ ...options, marks }, progress, async (journals) => {
+      if (journals.isBehind) refuse({ file: keyedFileName });
       const source: ImportSource = {
         logId,
         webhooks,
-        batches: batchesOf(dataDir, log, journals, eventCheck(logFileName, damage), progress),
+        batches: batchesOf(events, journals, storeIdConverter(dataDir, logId), progress),
         head: () => ({ removed, last, pause, positions: journals.positions }),
       };
       await using database = await openDatabase(url, site);
@@ -81,21 +78,25 @@ export async function importDataDir(
   }
 }
 
+/** Yields the log's events and, if `last` is beyond them, a gap. */
+function* eventsOf(log: LogStore, last: number, check: CheckItem, now: number): Generator<StoredRecord[]> {
+  yield* readBatches(log, log.last, check);
+  if (last > log.last) yield [{ at: now, item: { kind: 'GAP', first: last, last, reason: 'WRITE_FAILED' } }];
+}
+
 async function* batchesOf(
-  dataDir: string,
-  log: LogStore,
+  batches: Iterable<StoredRecord[]>,
   journals: Journals,
-  check: CheckItem,
+  convert: (row: KeyedRow) => KeyedRow,
   progress: Progress,
 ): AsyncGenerator<StoreBatch> {
   const report = progress.step('Importing the events');
   let bytes = 0;
-  for (const events of readBatches(log, log.last, check)) {
+  for (const events of batches) {
     yield { events };
     for (const { item } of events) if (item.kind === 'EVENT') bytes += item.bytes.length;
     report(bytes);
   }
-  const convert = storeIdConverter(dataDir, log.logId);
   for await (const { rows = [], ...rest } of journals.read(
     progress.step('Importing the entries and records'),
   ))

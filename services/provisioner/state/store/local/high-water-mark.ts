@@ -36,6 +36,11 @@ export interface FileMark {
   report(what: string): void;
 }
 
+export interface Marks {
+  /** Returns the mark of a file in data_dir. */
+  of(file: string): FileMark;
+}
+
 export const markFile = 'events.head';
 
 /** The report of a file that is being written again from memory. */
@@ -56,7 +61,7 @@ export function formatMark({ logId, last, copyId, isOpen, files }: HighWaterMark
 
 /** Returns undefined if the text is invalid. */
 export function parseMark(text: string): HighWaterMark | undefined {
-  const mark = parseCheckedJson(text, schema);
+  const mark = schema.safeParse(parseCheckedJson(text)).data;
   if (mark === undefined) return undefined;
   return { logId: mark.log_id, last: mark.last, copyId: mark.copy_id, isOpen: mark.open, files: mark.files };
 }
@@ -66,15 +71,16 @@ export function readHighWaterMark(dataDir: string): Promise<HighWaterMark | unde
   return readFile(join(dataDir, markFile), 'utf8').then(parseMark, () => undefined);
 }
 
-/** Returns a file's mark for a command that only reads the file. */
-export function readOnlyMark(mark: HighWaterMark | undefined, file: string): FileMark {
-  return {
-    reached: mark?.files?.[file],
-    wasOpen: mark?.isOpen === true,
-    set: async () => {},
-    withdraw: async () => {},
-    report: () => {},
-  };
-}
+export const noMark: FileMark = {
+  reached: undefined,
+  wasOpen: false,
+  set: async () => {},
+  withdraw: async () => {},
+  report: () => {},
+};
 
-export const noMark: FileMark = readOnlyMark(undefined, '');
+/** Returns the marks in events.head, for a command that cannot open the log and so lacks their copy. */
+export async function readHeadMarks(dataDir: string): Promise<Marks> {
+  const head = await readHighWaterMark(dataDir);
+  return { of: (file) => ({ ...noMark, reached: head?.files?.[file], wasOpen: head?.isOpen === true }) };
+}

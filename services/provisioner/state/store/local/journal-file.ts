@@ -43,9 +43,7 @@ export class JournalFile<Entry extends object> extends LineCounter {
       found?.size === this.#seen?.size &&
       (found?.mtimeNs === this.#seen?.mtimeNs || (await this.#isIntact()));
     this.#seen = found;
-    if (isUnchanged) return;
-    this.needsRewrite = true;
-    this.mark.report(changedInUse);
+    if (!isUnchanged) this.#changed();
   }
 
   /** Rewrites a damaged file, or removes a torn write. @param rewrite must call {@link rewrite} */
@@ -75,7 +73,7 @@ export class JournalFile<Entry extends object> extends LineCounter {
       await file.close().catch(() => {});
       this.#seen = this.#stat();
     }
-    await this.mark.set(this.position);
+    await this.#written();
   }
 
   /** Creates or replaces the file. A crash or a failure leaves either the old content or the new one. */
@@ -91,10 +89,21 @@ export class JournalFile<Entry extends object> extends LineCounter {
       // Until the folder is synced, a crash can undo the rename, and any later append with it.
       this.needsRewrite = true;
     });
-    this.#seen = this.#stat();
     await syncFolder(dirname(this.path));
     this.needsRewrite = false;
-    await this.mark.set(this.position);
+    this.#seen = this.#stat();
+    await this.#written();
+  }
+
+  #written(): Promise<void> {
+    // Something else may have changed the file during the write.
+    if (this.#seen?.size !== BigInt(this.bytes)) this.#changed();
+    return this.mark.set(this.position);
+  }
+
+  #changed(): void {
+    this.needsRewrite = true;
+    this.mark.report(changedInUse);
   }
 
   get #isTorn(): boolean {

@@ -111,7 +111,7 @@ function damageError(path: string, line: number): StartError {
   const removal =
     line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records';
   return new StartError(
-    `line ${line} of ${path} is damaged; restore a backup with "slipway restore", or remove ${removal}`,
+    `line ${line} of ${path} is damaged; restore a backup with "slipway restore", or remove ${removal}, and delete ${markFile} beside it`,
   );
 }
 

@@ -6,7 +6,7 @@ import type { KeyedRow } from '../keyed-rows.ts';
 import { callersSpace } from '../keyed-store.ts';
 import type { ReportBytes, StoreBatch } from '../transfer.ts';
 import { DigestTable } from './digest-table.ts';
-import { type HighWaterMark, readOnlyMark } from './high-water-mark.ts';
+import { type Marks, noMark } from './high-water-mark.ts';
 import { parseLine, readLines } from './journal-lines.ts';
 import { JournalScan } from './journal-scan.ts';
 import { checkEnd, checkLine, type Entry, fileName, readError } from './keyed-journal.ts';
@@ -40,8 +40,8 @@ class LatestLines {
 export class KeyedScan extends JournalScan<Entry> {
   readonly #counters = new Map<string, number>();
 
-  constructor(dataDir: string, mark: HighWaterMark | undefined) {
-    super(join(dataDir, fileName), readOnlyMark(mark, fileName));
+  constructor(dataDir: string, marks?: Marks) {
+    super(join(dataDir, fileName), marks?.of(fileName) ?? noMark);
   }
 
   /** Finds the last line of each entry. @throws StartError */
@@ -73,7 +73,7 @@ export class KeyedScan extends JournalScan<Entry> {
 
 /** Returns true if the journal is damaged, or has any entry or counter apart from the provisioner's callers. */
 export async function hasKeyedData(dataDir: string): Promise<boolean> {
-  const scan = new KeyedScan(dataDir, undefined);
+  const scan = new KeyedScan(dataDir);
   const ignore = () => {};
   try {
     await scan.index({ log: { warn: ignore }, salvages: false }, ignore);

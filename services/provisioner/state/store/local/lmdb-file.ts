@@ -3,7 +3,7 @@
 import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Database, RootDatabase } from 'lmdb';
-import { tryParseJson } from '../../../../../shared/json.ts';
+import { parseCheckedJson, toCheckedJson } from './checked-json.ts';
 import { loadLmdb } from './lmdb-library.ts';
 import type { LogOrigin } from './origin.ts';
 import type { Extent } from './preallocator.ts';
@@ -81,15 +81,15 @@ export class LmdbFile {
     return readersOf(this.root) > 1;
   }
 
-  /** Returns undefined if the origin is missing or is not valid JSON. */
+  /** Returns undefined if the origin is missing or damaged. */
   readOrigin(): LogOrigin | undefined {
     const value = this.root.get('origin');
     if (value === undefined) return undefined;
-    return tryParseJson(value.toString()) as LogOrigin | undefined;
+    return parseCheckedJson(value.toString()) as LogOrigin | undefined;
   }
 
   async writeOrigin(origin: LogOrigin): Promise<void> {
-    await committed(this.root.batch(() => this.root.put('origin', Buffer.from(JSON.stringify(origin)))));
+    await committed(this.root.batch(() => this.root.put('origin', Buffer.from(toCheckedJson(origin)))));
   }
 
   async close(): Promise<void> {

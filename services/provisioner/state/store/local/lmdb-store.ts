@@ -26,11 +26,10 @@ const present = Buffer.from([1]);
 
 export class LmdbStore implements LogStore {
   readonly folder: string;
-  /** Returns the text that each write stores as {@link storedMark}. */
-  currentMark: (() => string) | undefined;
   /** The sequence numbers of the damaged events that the check before opening has found. */
   damagedEvents: readonly number[] = [];
   #logId: string;
+  #currentMark: (() => string) | undefined;
   /** Undefined if the file is closed or must be reopened. */
   #opened: { readonly file: LmdbFile; readonly tables: Tables } | undefined;
   #removed: number;
@@ -127,7 +126,7 @@ export class LmdbStore implements LogStore {
         await this.#preallocator.reserve(extent, change);
       this.#mayBeBroken = true;
       if (newest !== undefined) this.#lastSubmitted = Math.max(this.#lastSubmitted, lastOf(newest));
-      await committed(tables.root.batch(() => put(tables, change, this.currentMark?.())));
+      await committed(tables.root.batch(() => put(tables, change, this.#currentMark?.())));
       this.#mayBeBroken = false;
       if (newest !== undefined) this.#reached.transaction = extent.transaction + 1;
     } catch (error) {
@@ -153,6 +152,12 @@ export class LmdbStore implements LogStore {
   async close(): Promise<void> {
     await this.#preallocator.close();
     await this.#closeFile();
+  }
+
+  /** Stores the text as {@link storedMark}, now and with each later write. @throws StoreError */
+  keepMark(current: () => string): Promise<void> {
+    this.#currentMark = current;
+    return this.write({ added: [], removed: [] });
   }
 
   /** Gives the log a new ID, after which the store counts as restored. Call it before the log is read. */

@@ -8,7 +8,7 @@ import { formatMark, type HighWaterMark, markFile } from './high-water-mark.ts';
 
 const sectorBytes = 512;
 
-/** No method rejects: after a failed write the mark lags, which hides a loss but never invents one. */
+/** No method rejects, because a mark that lags must not stop provisioning. `repair` retries a failed write. */
 export class MarkWriter {
   readonly #path: string;
   readonly #current: () => HighWaterMark;

@@ -8,7 +8,7 @@ import type { LoadedRecords, LogPosition } from '../node-record-store.ts';
 import type { Activity } from '../record-activity.ts';
 import type { ReportBytes, StoreBatch } from '../transfer.ts';
 import { DigestTable } from './digest-table.ts';
-import { type HighWaterMark, readOnlyMark } from './high-water-mark.ts';
+import { type Marks, noMark } from './high-water-mark.ts';
 import { extendJournal } from './journal-file.ts';
 import { JournalScan } from './journal-scan.ts';
 import {
@@ -35,8 +35,8 @@ export class RecordScan extends JournalScan<Entry> {
   readonly #index = new DigestTable(1 + noActivity.length);
   #damaged = 0;
 
-  constructor(dataDir: string, mark: HighWaterMark | undefined) {
-    super(join(dataDir, fileName), readOnlyMark(mark, fileName));
+  constructor(dataDir: string, marks?: Marks) {
+    super(join(dataDir, fileName), marks?.of(fileName) ?? noMark);
   }
 
   /** Finds the last intact line of each record. @throws StartError if the file cannot be read or has a later format */

@@ -4,7 +4,7 @@ import { basename } from 'node:path';
 import type { Logger } from '../../../../../shared/telemetry/logger.ts';
 import type { LogPosition } from '../node-record-store.ts';
 import type { Progress, StoreReader } from '../transfer.ts';
-import { readHighWaterMark } from './high-water-mark.ts';
+import type { Marks } from './high-water-mark.ts';
 import { KeyedScan } from './keyed-scan.ts';
 import { RecordScan } from './record-scan.ts';
 
@@ -13,6 +13,8 @@ export interface ScanOptions {
   readonly log: Pick<Logger, 'warn'>;
   /** Uses the intact lines of a damaged keyed journal, instead of failing. */
   readonly salvages?: boolean;
+  /** Without them, a torn write counts as damage, and lost writes go unnoticed. */
+  readonly marks?: Marks | undefined;
 }
 
 export interface Journals {
@@ -25,13 +27,12 @@ export interface Journals {
 
 /** Checks both journals, and keeps them open for `use`. @throws StartError */
 export async function withJournals<T>(
-  { dataDir, log, salvages = false }: ScanOptions,
+  { dataDir, log, salvages = false, marks }: ScanOptions,
   progress: Progress,
   use: (journals: Journals) => Promise<T>,
 ): Promise<T> {
-  const mark = await readHighWaterMark(dataDir);
-  const records = new RecordScan(dataDir, mark);
-  const keyed = new KeyedScan(dataDir, mark);
+  const records = new RecordScan(dataDir, marks);
+  const keyed = new KeyedScan(dataDir, marks);
   const read: StoreReader = async function* (report) {
     const total = keyed.bytes + records.bytes;
     yield* keyed.batches((done) => report?.(done, total));

@@ -10,6 +10,7 @@ import {
   type FileMark,
   formatMark,
   type HighWaterMark,
+  type Marks,
   markFile,
   parseMark,
   readHighWaterMark,
@@ -18,43 +19,42 @@ import type { LmdbStore } from './lmdb-store.ts';
 import { MarkWriter } from './mark-writer.ts';
 import { pauseFileName } from './pause-file.ts';
 
-const damagedHead = {
-  file: markFile,
-  message: `${markFile} was damaged or an older copy, and has been written again`,
-};
-
-export class StoreMarks {
+/** Nothing is written until {@link StoreMarks.start}, so commands can use it to read a store. */
+export class StoreMarks implements Marks {
   /** True if the last stop was not clean, so that it may have lost buffered events. */
   readonly wasOpen: boolean;
-  /** True if events.head was there at the start, and belongs to the log. */
-  readonly hasHead: boolean;
+  /** True if events.head is valid, and the store is not a copy. */
+  readonly isOriginal: boolean;
   readonly #log: LmdbStore;
-  readonly #damage: DamageList;
+  readonly #damage: Pick<DamageList, 'report'>;
   readonly #writer: MarkWriter;
   readonly #copyId: string | undefined;
+  /** The log's IDs in the two marks. */
+  readonly #logIds: readonly (string | undefined)[];
   readonly #files: Record<string, number | undefined>;
-  #isOpen = true;
+  #isOpen: boolean;
 
-  static async read(log: LmdbStore, damage: DamageList): Promise<StoreMarks> {
-    const dataDir = dirname(log.folder);
-    const head = await readHighWaterMark(dataDir);
-    // Deleting the file is how an operator declares a move, or accepts a loss.
-    if (head === undefined && existsSync(join(dataDir, markFile))) damage.report(damagedHead);
-    return new StoreMarks(log, damage, head);
+  static async read(log: LmdbStore, damage: Pick<DamageList, 'report'>): Promise<StoreMarks> {
+    return new StoreMarks(log, damage, await readHighWaterMark(dirname(log.folder)));
   }
 
-  private constructor(log: LmdbStore, damage: DamageList, head: HighWaterMark | undefined) {
-    const copy = parseMark(log.storedMark);
-    const isHeadOlder = head !== undefined && copy !== undefined && isOlder(head, copy);
-    if (isHeadOlder) damage.report(damagedHead);
-    const newest = isHeadOlder ? undefined : head;
-    this.wasOpen =
-      newest === undefined ? copy?.isOpen === true : newest.isOpen === true || newest.last < log.last;
-    this.hasHead = head?.logId === log.logId;
+  private constructor(log: LmdbStore, damage: Pick<DamageList, 'report'>, head: HighWaterMark | undefined) {
+    const dataDir = dirname(log.folder);
     this.#log = log;
     this.#damage = damage;
-    this.#writer = new MarkWriter(dirname(log.folder), () => this.#current);
+    this.#writer = new MarkWriter(dataDir, () => this.#current);
     this.#copyId = copyIdOf(log.folder);
+    // A head without positions comes from an earlier release, which does not keep the copy current.
+    const copy = head !== undefined && head.files === undefined ? undefined : parseMark(log.storedMark);
+    const newest = head !== undefined && copy !== undefined && isOlder(head, copy) ? undefined : head;
+    // Deleting the file is how an operator declares a move, or accepts a loss.
+    if (newest === undefined && existsSync(join(dataDir, markFile)))
+      damage.report({ file: markFile, message: `${markFile} was damaged or an older copy` });
+    this.wasOpen =
+      newest === undefined ? copy?.isOpen === true : newest.isOpen === true || newest.last < log.last;
+    this.#isOpen = this.wasOpen;
+    this.isOriginal = head !== undefined && (copy === undefined || copy.copyId === this.#copyId);
+    this.#logIds = [head?.logId, copy?.logId];
     this.#files = { ...head?.files };
     for (const [file, position = 0] of Object.entries(copy?.files ?? {}))
       this.#files[file] = Math.max(position, this.#files[file] ?? 0);
@@ -63,7 +63,11 @@ export class StoreMarks {
     this.#files[pauseFileName] = exact?.files?.[pauseFileName];
   }
 
-  /** Returns the mark of a file in data_dir. */
+  /** True if the log has had its current ID at no earlier start. */
+  get isLogIdNew(): boolean {
+    return !this.#logIds.includes(this.#log.logId);
+  }
+
   of(file: string): FileMark {
     return {
       reached: this.#files[file],
@@ -80,10 +84,16 @@ export class StoreMarks {
     };
   }
 
-  /** Marks the store as open. Until then nothing is written, so a refused start leaves the marks as they were. */
-  start(): Promise<void> {
-    this.#log.currentMark = () => formatMark(this.#current);
-    return this.#writer.start();
+  /** Marks the store as open. Never rejects. */
+  async start(): Promise<void> {
+    this.#isOpen = true;
+    await this.#writer.start();
+    await this.copyToLog().catch(() => {});
+  }
+
+  /** Stores the marks in the log, now and with each later write. @throws StoreError */
+  copyToLog(): Promise<void> {
+    return this.#log.keepMark(() => formatMark(this.#current));
   }
 
   /** Call it after each commit of the log. */
@@ -99,7 +109,7 @@ export class StoreMarks {
   async close({ isClean }: { readonly isClean: boolean }): Promise<void> {
     this.#isOpen = !isClean;
     await this.#writer.close();
-    await this.#log.write({ added: [], removed: [] }).catch(() => {});
+    await this.copyToLog().catch(() => {});
   }
 
   get #current(): HighWaterMark {

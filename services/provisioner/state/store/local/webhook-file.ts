@@ -103,7 +103,8 @@ export class WebhookFile implements WebhookStore {
 
   async #read(): Promise<Map<string, WebhookCursor>> {
     const text = await this.#readText();
-    const file = text === undefined ? { position: 0, cursors: {} } : parseCheckedJson(text, fileSchema);
+    const file =
+      text === undefined ? { position: 0, cursors: {} } : fileSchema.safeParse(parseCheckedJson(text)).data;
     const { reached = 0 } = this.#mark;
     this.#position = Math.max(file?.position ?? 0, reached);
     this.#hasLostCursors = file === undefined || file.position < reached;
