@@ -64,13 +64,18 @@ test('delivers every event once and in order while the subscriber and provisione
   await subscriber.kill();
   process.stdout.write(`${received.length} events, of ${log.events.length} in the log\n`);
   const lines = readJournal(file);
-  expect(lines.filter(({ kind }) => kind === 'GAP')).toEqual([]);
-  expect(log.gaps).toEqual([]);
+  // Each kill of the provisioner takes one sequence number, and the subscriber's own kills take none.
+  const gaps = lines.filter((line) => line.kind === 'GAP');
+  const numbersOf = ({ first, last }: { first: number | bigint; last: number | bigint }) =>
+    Array.from({ length: Number(last) - Number(first) + 1 }, (_, index) => Number(first) + index);
+  expect(gaps.flatMap(numbersOf)).toHaveLength(provisionerKills);
+  expect(gaps.flatMap(numbersOf)).toEqual(log.gaps.flatMap(numbersOf));
   expect(new Set(lines.flatMap((line) => (line.kind === 'EVENTS' ? [line.logId] : [])))).toEqual(
     new Set([log.logId]),
   );
   expect(received).toEqual(log.events.map(({ sequence, id }) => ({ sequence: Number(sequence), id })));
-  expect(received.map(({ sequence }) => sequence)).toEqual(received.map((_, index) => index + 1));
+  const covered = [...received.map(({ sequence }) => sequence), ...gaps.flatMap(numbersOf)];
+  expect(covered.toSorted((a, b) => a - b)).toEqual(covered.map((_, index) => index + 1));
   expect(new Set(received.map(({ id }) => id)).size).toBe(received.length);
   expect(kills).toBe(subscriberKills);
 });

@@ -37,7 +37,7 @@ test('unreliable receivers get exactly the log, in order, while the provisioner 
   await untilConfigured(stack, nodes, 240_000);
 
   for (const receiver of [single, batched]) {
-    const events = await expectWholeLog(receiver, operatorEnvironment(stack));
+    const events = await expectWholeLog(receiver, operatorEnvironment(stack), 3);
     expect(events).toBeGreaterThan(nodes * 7);
     process.stdout.write(`${events} events in ${receiver.requests.length} requests\n`);
   }

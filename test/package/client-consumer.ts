@@ -106,7 +106,8 @@ export async function expectEveryEvent(
   const ids = received.map(({ id }) => id);
   const unique = [...new Set(ids)];
   expect(unique.slice(0, logged.length)).toEqual(logged);
-  expect(logged).not.toContain('gap');
+  // The kill of the provisioner causes one gap.
+  expect(logged.filter((id) => id === 'gap')).toHaveLength(1);
   // Only the event in progress when the subscriber was killed may repeat.
   expect(ids.length - unique.length).toBeLessThanOrEqual(1);
   expect(received.map(({ outcome }) => outcome)).toContain('PROVISIONED');

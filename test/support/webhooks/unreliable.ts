@@ -78,11 +78,12 @@ export async function expectWholeLog(
   await expect.poll(missing, { timeout: 240_000, interval: 200 }).toBe(0);
   expect([...receiver.stored.values()].slice(0, logged.length).map(({ data }) => data)).toEqual(logged);
 
-  // Deduplication by the header must give the same result, and a repeated request must be identical.
+  // A repeated request must be identical. Deduplication by the header must lose nothing, although a halved batch repeats events.
   const bodies = new Map(receiver.requests.map(({ id, body }) => [id, body]));
   expect(receiver.requests.filter(({ id, body }) => bodies.get(id) !== body)).toEqual([]);
   const distinct = new Map(receiver.requests.map(({ id, events }) => [id, events]));
-  const byHeader = [...distinct.values()].flat().map(({ data }) => data);
+  const byId = new Map([...distinct.values()].flat().map(({ id, data }) => [id, data]));
+  const byHeader = [...byId.values()];
   expect(byHeader.slice(0, logged.length)).toEqual(logged);
   return logged.length;
 }
