@@ -209,6 +209,25 @@ test('puts the files back if the store cannot be loaded', async () => {
   }
 });
 
+test('keeps the last backup if the store has lost writes, and warns of lost revocations when it restores', async () => {
+  const { root, site, file, run, ok } = await siteToBackUp();
+  await (await storesOf(site)).close();
+  await ok('backup', file);
+  const [backup, journal] = [readFileSync(file), readFileSync(join(site, 'data/keyed.journal'))];
+  const stores = await storesOf(site);
+  await stores.keyed.put('revoked-tokens', 'a', { name: '', by: 'ann', at: 1 }, { ifVersion: null });
+  await stores.close();
+  writeFileSync(join(site, 'data/keyed.journal'), journal);
+  const loss = { err: expect.stringContaining('keyed.journal') };
+  expect(await run('backup', file, '--site', site, '--force')).toMatchObject({ code: 1, ...loss });
+  expect(readFileSync(file).equals(backup)).toBe(true);
+  expect(await run('backup', join(root, 'rest.tar.gz'), '--site', site)).toMatchObject({
+    code: 0,
+    ...loss,
+  });
+  expect(await run('restore', file, site, '--force')).toMatchObject({ code: 0, ...loss });
+});
+
 test('replaces a damaged store, and keeps the retirements that are still readable', async () => {
   const { site, file, ok } = await siteToBackUp();
   await ok('backup', file);

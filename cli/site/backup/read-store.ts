@@ -47,6 +47,8 @@ interface StoreSource {
   /** For messages. */
   readonly from: string;
   readonly leftOut: readonly string[];
+  /** Set if the store has lost acknowledged writes. */
+  readonly loss?: string | undefined;
   /** True if the site has no store yet, so that the snapshot is empty. */
   readonly isAbsent?: boolean;
   /** True if the store is closed as a new one, so that it may replace a lost one. */
@@ -180,8 +182,7 @@ async function directly(
       isAbsent,
     };
   const leftOut = whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`];
-  if (loss !== undefined) leftOut.push(`THE LATEST CHANGES: ${loss}`);
-  return { from: dataDir, leftOut, isOffline: !isInUse };
+  return { from: dataDir, leftOut, loss, isOffline: !isInUse };
 }
 
 /**

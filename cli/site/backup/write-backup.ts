@@ -138,6 +138,9 @@ async function pack(job: BackupJob, { input, excerpt, output }: Spools): Promise
   const { contents, files, directories, verdict } = await copyAndCheck(job, source, input);
   if (source.isAbsent && existsSync(file))
     throw new CommandError(`${file} was kept, because the site has no store: ${source.from} does not exist`);
+  if (source.loss !== undefined && existsSync(file))
+    throw new CommandError(`${file} was kept, because ${source.loss}`);
+  if (source.loss !== undefined) terminal.err(`warning: ${source.loss}; keep your earlier backups\n`);
   if (source.isNew && existsSync(file))
     throw new CommandError(
       `${file} was kept, because the site's store is new and may replace a lost one; see "slipway status"`,

@@ -14,6 +14,8 @@ import type { Secret } from '../../../shared/trust/secret.ts';
 import { newRow } from '../state/store/keyed-rows.ts';
 import { type SiteKey, siteSpace } from '../state/store/keyed-store.ts';
 import { prepareDataDir } from '../state/store/local/data-dir.ts';
+import { readHeadMarks } from '../state/store/local/high-water-mark.ts';
+import { fileName as keyedFileName } from '../state/store/local/keyed-journal.ts';
 import { hasWritten } from '../state/store/local/keyed-scan.ts';
 import type { OpenOptions } from '../state/store/local/open.ts';
 import { withJournals } from '../state/store/local/scan-journals.ts';
@@ -130,12 +132,29 @@ export async function mergeIntoSnapshot(
   progress: Progress,
 ): Promise<void> {
   const snapshot = new SnapshotFile(path);
-  await withJournals({ ...replaced, salvages: true }, progress, async ({ read }) => {
+  await withReplacedJournals(replaced, progress, async (read) => {
     const merged = await mergeStores((report) => snapshot.read(report), read, progress);
     await withStagedFile(path, { mode: 0o600 }, async (file, commit) => {
       await writeSnapshot(merged(progress.step('Merging the stores')), (bytes) => file.appendFile(bytes));
       await commit();
     });
+  });
+}
+
+/** Reads what is left of a store that a restore replaces. */
+async function withReplacedJournals(
+  { dataDir, log }: OpenOptions,
+  progress: Progress,
+  use: (read: StoreReader) => Promise<void>,
+): Promise<void> {
+  const marks = await readHeadMarks(dataDir);
+  await withJournals({ dataDir, log, marks, salvages: true }, progress, ({ read, isBehind }) => {
+    if (isBehind)
+      log.warn(
+        { event: 'store_damaged', file: keyedFileName },
+        `the replaced ${keyedFileName} has lost writes, so the restore cannot keep every revocation since the backup; repeat those`,
+      );
+    return use(read);
   });
 }
 
@@ -191,7 +210,7 @@ async function intoDataDir(target: BuildOptions, restore: PendingRestore): Promi
     await withOldStores(target, async (isUsed) => {
       if (isUsed) assertForced(restore, dataDir);
       await prepareDataDir(dataDir);
-      await withJournals({ ...target, salvages: true }, restore.progress, ({ read }) =>
+      await withReplacedJournals(target, restore.progress, (read) =>
         buildStores(target, sourceOf(restore, read), restore.id),
       );
     });
