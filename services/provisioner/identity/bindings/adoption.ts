@@ -124,7 +124,7 @@ export class Adoption {
     { identity, nodeKey, address, enrolled }: SightedNode,
     signal: AbortSignal,
   ): Promise<TaskFailure | undefined> {
-    const { enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
+    const { bindings, enroller, tokens, fences, identifyTimeoutMs, rpcTimeoutMs } = this.#options;
     const found = await agent.identify({ timeoutMs: identifyTimeoutMs, signal });
     if (
       nodeKey === undefined ||
@@ -135,8 +135,10 @@ export class Adoption {
       return { why: 'the machine that answered is not the one that reported', isTransient: false };
     const session = new Session(newRunId(), fences.next(), tokens());
     const limits = { timeoutMs: rpcTimeoutMs, signal };
-    // A pending enrolment ends the node's check-ins, which must start new attempts after a long outage of the issuer.
-    const keepsCheckingIn = enrolled && enroller.joinRules?.covers(identity);
+    // A pending enrolment ends the node's check-ins and updates. The check-ins must start new attempts after a long
+    // outage of the issuer, or once a store that has lost the binding is opened.
+    const keepsCheckingIn =
+      enrolled && (bindings.get(identity) === undefined || enroller.joinRules?.covers(identity));
     const callee: NodeDescription = keepsCheckingIn ? { ...found, enrolment: 'bound' } : found;
     const { jwt: token } = await session.withEachSecret(() => agent.getJwt(session.caller(callee), limits));
     const node = { identity, nodeKey, address };
