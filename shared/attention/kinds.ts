@@ -55,7 +55,7 @@ export const problemKinds = {
     meaning:
       'A file in `data_dir` or a stored event was [damaged, deleted or replaced](site.md#damaged-files). This is critical while it keeps enrolment closed',
     advice:
-      'Check the disk, and what else writes to the store. Then restart the provisioner to end the problem. It returns while the log has a damaged event.',
+      'Check the disk, and what else writes to the store. Then restart the provisioner to end the problem.',
   },
   SIGNER_UNAVAILABLE: {
     severity: 'CRITICAL',

@@ -67,7 +67,7 @@ export async function exportFromDataDir(
     // The journals are only appended to or replaced, so they can be read without the log's lock.
     using damage = damageWarning(store.log);
     const marks = await (log === undefined ? readHeadMarks(dataDir) : StoreMarks.read(log, damage));
-    const pause = await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName));
+    const pause = await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName), store.clock.now());
     return await withJournals({ ...store, marks }, progress, async (journals) => {
       await exportJournals({ log, pause, check: eventCheck(logFileName, damage) }, journals, sink);
       return { whyNoEvents, isInUse, loss: journals.isBehind ? `${fileName} ${lostWrites}` : undefined };

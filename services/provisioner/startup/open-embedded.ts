@@ -40,7 +40,7 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
   const [records, keyed, pause] = await Promise.all([
     openRecordJournal(dataDir, log, marks.of(recordsFileName)),
     openKeyedJournal(dataDir, log, marks.of(keyedFileName)),
-    MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName)),
+    MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName), clock.now()),
   ]);
   const webhooks = new WebhookFile(dataDir, marks.of(webhookFileName));
   if (keyed.isBehind) {

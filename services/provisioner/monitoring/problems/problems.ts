@@ -168,12 +168,11 @@ function damageProblems({ damage, enrolmentClosure }: ProblemSources): FoundProb
   const cause = enrolmentClosure === undefined ? undefined : damage?.causeOfRestore;
   const untilOpened = {
     severity: 'CRITICAL',
-    advice: 'Check the disk, and what else writes to `data_dir`. Then run `slipway identity open`.',
+    advice:
+      'Check the disk, and what else writes to `data_dir`. The problem ends when enrolment is open again.',
   } as const;
   return [
-    ...(cause === undefined
-      ? []
-      : problem('STORE_DAMAGED', cause.file, `${cause.message}; the store counts as restored`, untilOpened)),
+    ...(cause === undefined ? [] : problem('STORE_DAMAGED', cause.file, cause.message, untilOpened)),
     ...(damage?.list() ?? []).flatMap(({ file, message }) => problem('STORE_DAMAGED', file, message)),
   ];
 }
@@ -258,9 +257,11 @@ function nodeProblems({ nodes: { EXPIRED, EXPIRING }, membership }: ProblemSourc
   ];
 }
 
-function enrolmentProblems({ enrolmentClosure: closure, damage }: ProblemSources): FoundProblem[] {
-  if (closure === undefined) return [];
+function enrolmentProblems({ enrolmentClosure, damage }: ProblemSources): FoundProblem[] {
+  if (enrolmentClosure === undefined) return [];
   const isDamaged = damage?.causeOfRestore !== undefined;
+  // Damage explains an empty store before any node has reported.
+  const closure = isDamaged && enrolmentClosure === 'NEW' ? 'LOST' : enrolmentClosure;
   const message = isDamaged
     ? 'enrolment is closed, because the store was damaged'
     : enrolmentClosures[closure];

@@ -25,7 +25,10 @@ export function eventCheck(file: string, damage: Pick<DamageList, 'report'>): Ch
     if (checked.kind === 'GAP' && checked.isDamaged && !found.has(checked.first)) {
       found.add(checked.first);
       const events = `${count(found.size, 'damaged event')}, including number ${checked.first}`;
-      damage.report({ file, message: `${file} has ${events}; readers and backups receive a gap for each` });
+      damage.report({
+        file,
+        message: `${file} has ${events}; readers and backups receive a gap for each until it expires`,
+      });
     }
     return checked;
   };

@@ -46,10 +46,11 @@ export async function importDataDir(
     const { logId, removed } = log;
     // As at a provisioner's start, a gap stands for the events that a crash may have lost.
     const last = log.last + (marks.wasOpen ? 1 : 0);
-    const pause = await (await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName))).load();
+    const now = options.clock.now();
+    const pause = await (await MarkedPause.open(new PauseFile(dataDir), marks.of(pauseFileName), now)).load();
     const webhooks = await new WebhookFile(dataDir, marks.of(webhookFileName)).list();
     using damage = damageWarning(options.log);
-    const events = eventsOf(log, last, eventCheck(logFileName, damage), options.clock.now());
+    const events = eventsOf(log, last, eventCheck(logFileName, damage), now);
     return await withJournals({ ...options, marks }, progress, async (journals) => {
       if (journals.isBehind) refuse({ file: keyedFileName });
       const source: ImportSource = {

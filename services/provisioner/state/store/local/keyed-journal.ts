@@ -103,7 +103,7 @@ export function checkEnd(
 /** Returns the error for a journal that is behind its mark. */
 export function lostWritesError(dataDir: string): StartError {
   return new StartError(
-    `${join(dataDir, fileName)} ${lostWrites}; put the current file back, or restore a backup with "slipway restore". To continue without those changes, delete ${join(dataDir, markFile)}; the store then counts as restored`,
+    `${join(dataDir, fileName)} ${lostWrites}; put the current file back, or restore a backup with "slipway restore FILE DIR --force". To continue without those changes, delete ${join(dataDir, markFile)}`,
   );
 }
 
@@ -111,7 +111,7 @@ function damageError(path: string, line: number): StartError {
   const removal =
     line === 1 ? 'the file and lose all its entries' : 'the line and lose the write that it records';
   return new StartError(
-    `line ${line} of ${path} is damaged; restore a backup with "slipway restore", or remove ${removal}, and delete ${markFile} beside it`,
+    `line ${line} of ${path} is damaged; restore a backup with "slipway restore FILE DIR --force", or remove ${removal}, and delete ${markFile} beside it`,
   );
 }
 

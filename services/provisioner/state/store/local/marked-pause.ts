@@ -5,8 +5,6 @@ import { Semaphore } from '../../../../../shared/async/semaphore.ts';
 import type { PauseRecord, PauseStore } from '../pause-store.ts';
 import { changedInUse, type FileMark } from './high-water-mark.ts';
 
-const unknownPause: PauseRecord = { since: 0, by: '', message: '' };
-
 export class MarkedPause implements PauseStore {
   readonly #file: PauseStore;
   readonly #mark: FileMark;
@@ -16,12 +14,13 @@ export class MarkedPause implements PauseStore {
   #isStored = false;
 
   /** If the file and the mark disagree, one of them has a pause, so the site is paused. @throws StartError */
-  static async open(file: PauseStore, mark: FileMark): Promise<MarkedPause> {
+  static async open(file: PauseStore, mark: FileMark, now: number): Promise<MarkedPause> {
     const record = await file.load();
     const isIntact = mark.reached === undefined || mark.reached === checksumOf(record);
     if (isIntact) return new MarkedPause(file, mark, record);
     mark.report('is missing or differs from the last pause or resume, so the site is paused');
-    return new MarkedPause(file, mark, record ?? unknownPause);
+    const unknownPause = { since: now, by: '', message: 'the pause file was damaged' };
+    return new MarkedPause(file, mark, record?.since ? record : unknownPause);
   }
 
   private constructor(file: PauseStore, mark: FileMark, record: PauseRecord | undefined) {
