@@ -182,6 +182,7 @@ async function directly(
       isAbsent,
     };
   const leftOut = whyNoEvents === undefined ? [] : [`the events: ${whyNoEvents}`];
+  if (loss !== undefined) leftOut.push(`THE LATEST CHANGES: ${loss}`);
   return { from: dataDir, leftOut, loss, isOffline: !isInUse };
 }
 

@@ -277,6 +277,10 @@ test.each([rmSync, truncateSync])('a journal is repaired after %o during a write
 test('a lost log is reported once, and not again after a move', async () => {
   const { dataDir, head } = await stopped();
   rmSync(join(dataDir, 'events'), { recursive: true });
+  // A start that fails must not use up the report.
+  mkdirSync(join(dataDir, 'paused.json'));
+  await expect(start(dataDir)).rejects.toThrow('paused.json');
+  rmSync(join(dataDir, 'paused.json'), { recursive: true });
   const first = await start(dataDir);
   expect(first.checks.damage.list()).toMatchObject([{ file: 'events/data.mdb' }]);
   await first.close();
@@ -289,4 +293,19 @@ test("a changed ID in the log's file counts as damage", async () => {
     root.put('origin', Buffer.from(String(root.get('origin')).replace('"logId":"', '"logId":"0'))),
   );
   expect((await start(dataDir)).checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
+});
+
+test.each([
+  ['damaged', () => '{'],
+  ['from before the upgrade', (logId: string) => JSON.stringify({ log_id: logId, last: 10 })],
+])('an older keyed journal prevents the start if events.head is %s', async (_, text) => {
+  const { dataDir, logId, head } = await stopped();
+  const restore = save(dataDir, 'keyed.journal');
+  const two = await start(dataDir);
+  await two.keyed.put('s', 'revoked', 1, absent);
+  await two.append(1);
+  await two.close();
+  restore();
+  writeFileSync(head, text(logId));
+  await expect(start(dataDir)).rejects.toThrow('an older copy');
 });

@@ -44,7 +44,7 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
   ]);
   const webhooks = new WebhookFile(dataDir, marks.of(webhookFileName));
   if (keyed.isBehind) {
-    // A restored site would accept a revoked operator, so a person must agree first, by deleting events.head.
+    // A restored site would accept a revoked operator. A person must agree, by deleting events.head or using a copy.
     if (marks.isOriginal) throw lostWritesError(dataDir);
     await countAsRestored(store, { file: keyedFileName, message: `${keyedFileName} ${lostWrites}` });
   }

@@ -173,7 +173,9 @@ function damageProblems({ damage, enrolmentClosure }: ProblemSources): FoundProb
   } as const;
   return [
     ...(cause === undefined ? [] : problem('STORE_DAMAGED', cause.file, cause.message, untilOpened)),
-    ...(damage?.list() ?? []).flatMap(({ file, message }) => problem('STORE_DAMAGED', file, message)),
+    ...(damage?.list() ?? []).flatMap(({ file, message, advice }) =>
+      problem('STORE_DAMAGED', file, message, advice ? { advice } : {}),
+    ),
   ];
 }
 

@@ -5,8 +5,10 @@ import type { Logger } from '../../../../shared/telemetry/logger.ts';
 export interface Damage {
   /** A path relative to data_dir, or {@link databaseFile}. */
   readonly file: string;
-  /** Names the file, and says what the damage has cost. */
+  /** Names the file and the consequence. */
   readonly message: string;
+  /** Replaces the advice of the problem's kind. */
+  readonly advice?: string;
 }
 
 export const databaseFile = 'the database';

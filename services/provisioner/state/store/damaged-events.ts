@@ -14,6 +14,8 @@ import { damageGap } from './record.ts';
 /** Returns the item, or a gap in place of a damaged event. */
 export type CheckItem = (item: LogItem) => LogItem;
 
+const advice = 'Check the disk. The problem ends at the first restart after the events have expired.';
+
 const typeNames = namesOf(EventType);
 const outcomeNames = namesOf(Outcome);
 
@@ -27,7 +29,8 @@ export function eventCheck(file: string, damage: Pick<DamageList, 'report'>): Ch
       const events = `${count(found.size, 'damaged event')}, including number ${checked.first}`;
       damage.report({
         file,
-        message: `${file} has ${events}; readers and backups receive a gap for each until it expires`,
+        message: `${file} has ${events}; readers and backups receive a gap for each`,
+        advice,
       });
     }
     return checked;

@@ -23,14 +23,13 @@ import { pauseFileName } from './pause-file.ts';
 export class StoreMarks implements Marks {
   /** True if the last stop was not clean, so that it may have lost buffered events. */
   readonly wasOpen: boolean;
-  /** True if events.head is valid, and the store is not a copy. */
+  /** True if events.head exists, and the store is not a copy. */
   readonly isOriginal: boolean;
   readonly #log: LmdbStore;
   readonly #damage: Pick<DamageList, 'report'>;
   readonly #writer: MarkWriter;
-  readonly #copyId: string | undefined;
-  /** The log's IDs in the two marks. */
-  readonly #logIds: readonly (string | undefined)[];
+  /** The log as of the last start, so that a start that fails hides no change from the next one. */
+  #origin: Pick<HighWaterMark, 'logId' | 'copyId'>;
   readonly #files: Record<string, number | undefined>;
   #isOpen: boolean;
 
@@ -43,18 +42,21 @@ export class StoreMarks implements Marks {
     this.#log = log;
     this.#damage = damage;
     this.#writer = new MarkWriter(dataDir, () => this.#current);
-    this.#copyId = copyIdOf(log.folder);
+    const stored = parseMark(log.storedMark);
+    const isHeadOlder = head !== undefined && stored !== undefined && isOlder(head, stored);
+    const newest = isHeadOlder ? undefined : head;
     // A head without positions comes from an earlier release, which does not keep the copy current.
-    const copy = head !== undefined && head.files === undefined ? undefined : parseMark(log.storedMark);
-    const newest = head !== undefined && copy !== undefined && isOlder(head, copy) ? undefined : head;
+    const copy = newest !== undefined && newest.files === undefined ? undefined : stored;
     // Deleting the file is how an operator declares a move, or accepts a loss.
-    if (newest === undefined && existsSync(join(dataDir, markFile)))
+    const hasHead = existsSync(join(dataDir, markFile));
+    if (hasHead && newest === undefined)
       damage.report({ file: markFile, message: `${markFile} was damaged or an older copy` });
     this.wasOpen =
       newest === undefined ? copy?.isOpen === true : newest.isOpen === true || newest.last < log.last;
     this.#isOpen = this.wasOpen;
-    this.isOriginal = head !== undefined && (copy === undefined || copy.copyId === this.#copyId);
-    this.#logIds = [head?.logId, copy?.logId];
+    const copyId = copyIdOf(log.folder);
+    this.#origin = copy ?? { logId: head?.logId ?? '', copyId };
+    this.isOriginal = hasHead && this.#origin.copyId === copyId;
     this.#files = { ...head?.files };
     for (const [file, position = 0] of Object.entries(copy?.files ?? {}))
       this.#files[file] = Math.max(position, this.#files[file] ?? 0);
@@ -63,9 +65,9 @@ export class StoreMarks implements Marks {
     this.#files[pauseFileName] = exact?.files?.[pauseFileName];
   }
 
-  /** True if the log has had its current ID at no earlier start. */
+  /** True if the log has a new ID since the last start. Read it before `start`. */
   get isLogIdNew(): boolean {
-    return !this.#logIds.includes(this.#log.logId);
+    return this.#origin.logId !== this.#log.logId;
   }
 
   of(file: string): FileMark {
@@ -86,6 +88,7 @@ export class StoreMarks implements Marks {
 
   /** Marks the store as open. Never rejects. */
   async start(): Promise<void> {
+    this.#origin = { logId: this.#log.logId, copyId: copyIdOf(this.#log.folder) };
     this.#isOpen = true;
     await this.#writer.start();
     await this.copyToLog().catch(() => {});
@@ -113,8 +116,8 @@ export class StoreMarks implements Marks {
   }
 
   get #current(): HighWaterMark {
-    const { logId, last } = this.#log;
-    return { logId, last, copyId: this.#copyId, isOpen: this.#isOpen, files: this.#files };
+    const { logId, copyId } = this.#origin;
+    return { logId, last: this.#log.last, copyId, isOpen: this.#isOpen, files: this.#files };
   }
 }
 
