@@ -179,8 +179,8 @@ function isMarked(event: SlipwayEvent): boolean {
 /** Changes the file in place, as `truncate` and `cp` do. */
 function applyDamage({ file, damage }: Cell, path: string, older: Buffer): void {
   const bytes = readFileSync(path);
-  // LMDB's files end with unused space.
-  const middle = bytes.findLastIndex((byte) => byte !== 0) >> 1;
+  // LMDB's files and events.head end with unused space.
+  const middle = bytes.findLastIndex((byte) => byte > 0x20) >> 1;
   switch (damage) {
     case 'deleted':
       rmSync(path);

@@ -1,6 +1,6 @@
 // An append-only file that can be rewritten atomically, and that detects changes made by anything else.
 
-import { type BigIntStats, statSync } from 'node:fs';
+import { type Stats, statSync } from 'node:fs';
 import { appendFile, type FileHandle, open } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { syncFolder, withStagedFile } from '../../../../../shared/files/replace-file.ts';
@@ -16,7 +16,7 @@ export class JournalFile<Entry extends object> extends LineCounter {
   /** If true, `rewrite` must succeed before the next `append`. */
   needsRewrite = true;
   /** The file as this process last saw it. */
-  #seen: BigIntStats | undefined;
+  #seen: Stats | undefined;
 
   constructor(path: string, mark: FileMark = noMark) {
     super(mark);
@@ -41,7 +41,7 @@ export class JournalFile<Entry extends object> extends LineCounter {
     // The time alone proves nothing, because backup tools and network file systems also change it.
     const isUnchanged =
       found?.size === this.#seen?.size &&
-      (found?.mtimeNs === this.#seen?.mtimeNs || (await this.#isIntact()));
+      (found?.mtimeMs === this.#seen?.mtimeMs || (await this.#isIntact()));
     this.#seen = found;
     if (!isUnchanged) this.#changed();
   }
@@ -97,7 +97,7 @@ export class JournalFile<Entry extends object> extends LineCounter {
 
   #written(): Promise<void> {
     // Something else may have changed the file during the write.
-    if (this.#seen?.size !== BigInt(this.bytes)) this.#changed();
+    if (this.#seen?.size !== this.bytes) this.#changed();
     return this.mark.set(this.position);
   }
 
@@ -107,11 +107,11 @@ export class JournalFile<Entry extends object> extends LineCounter {
   }
 
   get #isTorn(): boolean {
-    return Number(this.#seen?.size ?? 0) > this.bytes;
+    return (this.#seen?.size ?? 0) > this.bytes;
   }
 
-  #stat(): BigIntStats | undefined {
-    return statSync(this.path, { bigint: true, throwIfNoEntry: false });
+  #stat(): Stats | undefined {
+    return statSync(this.path, { throwIfNoEntry: false });
   }
 
   async #isIntact(): Promise<boolean> {

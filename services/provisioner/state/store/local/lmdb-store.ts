@@ -41,8 +41,8 @@ export class LmdbStore implements LogStore {
    * The highest sequence number that may be in the file. A commit that reported failure may still have been written.
    */
   #lastSubmitted: number;
-  /** True if `prepare` found the disk writable for the next write. */
-  #isPrepared = false;
+  /** The file's extent, if `prepare` found the disk writable for the next write. */
+  #prepared: LmdbFile['extent'] | undefined;
   /** Lower bounds of the file's last transaction and of its size in bytes. */
   #reached = { transaction: 0, bytes: 0 };
 
@@ -107,22 +107,22 @@ export class LmdbStore implements LogStore {
   }
 
   async prepare(): Promise<void> {
-    this.#isPrepared = await this.#isDiskWritable();
+    this.#prepared = await this.#probeDisk();
   }
 
   async write(change: Change): Promise<void> {
     const { added, removed } = change;
     const newest = added.at(-1);
-    const isPrepared = this.#isPrepared;
-    this.#isPrepared = false;
+    const prepared = this.#prepared;
+    this.#prepared = undefined;
     try {
       if (this.#mayBeBroken) {
         await this.#preallocator.close();
         await this.#reopen();
       }
       const { file, tables } = this.#usable;
-      const extent = this.#checkedExtent(file);
-      if (!isPrepared || !this.#preallocator.fits(extent, change))
+      const extent = prepared ?? this.#checkedExtent(file);
+      if (prepared === undefined || !this.#preallocator.fits(extent, change))
         await this.#preallocator.reserve(extent, change);
       this.#mayBeBroken = true;
       if (newest !== undefined) this.#lastSubmitted = Math.max(this.#lastSubmitted, lastOf(newest));
@@ -210,14 +210,15 @@ export class LmdbStore implements LogStore {
     return this.#usable.tables;
   }
 
-  /** Returns false without probing after a failed commit, because another process may own the file by now. */
-  async #isDiskWritable(): Promise<boolean> {
-    if (this.#mayBeBroken) return false;
+  /** Returns the extent if the disk is writable. After a failed commit it does not probe, because another process may own the file. */
+  async #probeDisk(): Promise<LmdbFile['extent'] | undefined> {
+    if (this.#mayBeBroken) return undefined;
     try {
-      await this.#preallocator.reserve(this.#usable.file.extent, { added: [], removed: [] });
-      return true;
+      const extent = this.#checkedExtent(this.#usable.file);
+      await this.#preallocator.reserve(extent, { added: [], removed: [] });
+      return extent;
     } catch {
-      return false;
+      return undefined;
     }
   }
 
