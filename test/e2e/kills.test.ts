@@ -9,13 +9,13 @@ import type { Stack } from '../../cli/demo/launch/stack.ts';
 import { projectRoot } from '../../cli/files/project-root.ts';
 import { type Client, connect, SlipwayError } from '../../client/index.ts';
 import type { Random } from '../../shared/async/random.ts';
-import { between, seededRandom } from '../fleets/personas/seeded-random.ts';
 import { startAnotherSwarm } from '../support/e2e/another-swarm.ts';
 import { operatorEnvironment, untilConfirmed } from '../support/e2e/fleet-command.ts';
 import { agentFlags, webProfile } from '../support/e2e/init-stack.ts';
 import { startProcess } from '../support/e2e/site-processes.ts';
 import { prepareStack } from '../support/e2e/workspace.ts';
 import { seeded } from '../support/mutations.ts';
+import { between, seededRandom } from '../support/seeded-random.ts';
 import { Receiver } from '../support/webhooks/receiver.ts';
 
 /** Makes changes, and remembers those that the provisioner has acknowledged. */

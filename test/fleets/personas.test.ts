@@ -15,6 +15,7 @@ import { webProfile } from '../support/e2e/init-stack.ts';
 import { NodeFiles } from '../support/e2e/node-files.ts';
 import { profileProblems } from '../support/e2e/profile-on-disk.ts';
 import { prepareStack } from '../support/e2e/workspace.ts';
+import { seededRandom } from '../support/seeded-random.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { DisruptionRunner } from './personas/disruption-runner.ts';
 import { pendingExpectations, violationsOf } from './personas/expectations.ts';
@@ -28,7 +29,6 @@ import { planOf, swarmStartPart } from './personas/plan.ts';
 import { rotateRandomFaults } from './personas/random-faults.ts';
 import { reconfigurationsOf } from './personas/reconfigurations.ts';
 import { sumOf, tableOf } from './personas/result-table.ts';
-import { seededRandom } from './personas/seeded-random.ts';
 import { sizesOf } from './personas/sizes.ts';
 import { summaryOf } from './personas/summary.ts';
 

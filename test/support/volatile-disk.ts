@@ -23,7 +23,7 @@ import { dirname, join } from 'node:path';
 import { vi } from 'vitest';
 import type { Random } from '../../shared/async/random.ts';
 import { errorCode } from '../../shared/errors.ts';
-import { between, oneOf } from '../fleets/personas/seeded-random.ts';
+import { between, oneOf } from './seeded-random.ts';
 
 /** The contents of the files, by their paths in data_dir. */
 export type DiskImage = ReadonlyMap<string, Buffer>;

@@ -311,7 +311,7 @@ describe('a gap line', () => {
     ],
     [
       { first: 7n, last: 7n, reason: GapReason.WRITE_FAILED },
-      'event 7 is missing: the provisioner could not write',
+      'event 7 is missing: the events were not stored',
     ],
     [
       { logId: 'old', first: 9n, last: 0n, reason: GapReason.LOG_REPLACED },

@@ -80,13 +80,15 @@ describe('an encoded event', () => {
     },
   );
 
-  it('has the bytes that existing logs hold', () => {
+  it('has the bytes that existing logs hold, followed by a checksum', () => {
     const released = JSON.parse(
       readFileSync(new URL('./testdata/event-bytes.json', import.meta.url), 'utf8'),
     );
     const bytesOf = (sample: ProvisioningEvent) => {
       const fixed = 'runId' in sample ? { ...sample, runId: 'a-run' as RunId } : sample;
-      return Buffer.from(encode(fixed, { sequence: 7, id: 'an-id', at })).toString('base64');
+      const bytes = Buffer.from(encode(fixed, { sequence: 7, id: 'an-id', at }));
+      expect(bytes.subarray(-9, -4).toString('hex')).toBe('fdffffff0f');
+      return bytes.subarray(0, -9).toString('base64');
     };
     const encoded = full
       .filter(({ type }) => type in released)

@@ -2,9 +2,9 @@
 
 import { expect, test } from 'vitest';
 import type { Random } from '../../../shared/async/random.ts';
-import { between, seededRandom } from '../../../test/fleets/personas/seeded-random.ts';
 import { seeded } from '../../../test/support/mutations.ts';
 import { nodeRecord } from '../../../test/support/node-records.ts';
+import { between, seededRandom } from '../../../test/support/seeded-random.ts';
 import { commit, openTestStores } from '../../../test/support/store-suite.ts';
 import { temporaryDirectory } from '../../../test/support/temporary-directory.ts';
 import { type DiskImage, putBack, VolatileDisk } from '../../../test/support/volatile-disk.ts';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
 import { parseFaults } from '../../../services/mock-node/faults/parse.ts';
+import { seededRandom } from '../../support/seeded-random.ts';
 import { planOf } from './plan.ts';
 import { randomFaults } from './random-faults.ts';
-import { seededRandom } from './seeded-random.ts';
 import { sizesOf } from './sizes.ts';
 
 const minuteMs = 60_000;

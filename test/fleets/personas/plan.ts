@@ -2,7 +2,7 @@
 
 import type { ServiceName } from '../../../cli/demo/launch/programs.ts';
 import type { Random } from '../../../shared/async/random.ts';
-import { between } from './seeded-random.ts';
+import { between } from '../../support/seeded-random.ts';
 
 export type Disruption = {
   /** The offset from the start of the test. */

@@ -3,7 +3,7 @@
 import { renameSync, writeFileSync } from 'node:fs';
 import { type Clock, sleep } from '../../../shared/async/clock.ts';
 import type { Random } from '../../../shared/async/random.ts';
-import { between, oneOf } from './seeded-random.ts';
+import { between, oneOf } from '../../support/seeded-random.ts';
 
 const rpcs = [
   'identify',

@@ -11,7 +11,7 @@ import {
 import { absentPositions } from '../../../services/provisioner/updates/rollouts/rollout.ts';
 import type { Identity } from '../../../shared/model/identity.ts';
 import { keyFingerprint } from '../../../shared/trust/node-key.ts';
-import { seededRandom } from '../../fleets/personas/seeded-random.ts';
+import { seededRandom } from '../seeded-random.ts';
 import { RolloutSite, refusal } from './rollout-harness.ts';
 import { startSwitchboard } from './switchboard-harness.ts';
 

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished } from 'vitest';
-import { seededRandom } from '../../fleets/personas/seeded-random.ts';
 import { slipway } from '../fakes/fake-terminal.ts';
+import { seededRandom } from '../seeded-random.ts';
 import type { Receiver } from './receiver.ts';
 
 const faults = ['ERROR', 'HANG', 'RESTART', 'LOST_REPLY', 'THROTTLE'] as const;

@@ -1,7 +1,7 @@
 // Plays a random history of edits, commands, machines and faults.
 
 import type { Random } from '../../../../shared/async/random.ts';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { oneOf, seededRandom } from '../../../support/seeded-random.ts';
 import type { ApplyOptions } from './admin.ts';
 import { firstRevision, type ProfileName, profileNames, profileOf, type Revision } from './content.ts';
 import { Scene } from './scene.ts';

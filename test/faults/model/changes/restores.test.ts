@@ -4,7 +4,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Random } from '../../../../shared/async/random.ts';
 import type { Identity } from '../../../../shared/model/identity.ts';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { oneOf, seededRandom } from '../../../support/seeded-random.ts';
 import { pick } from '../renewal/actions.ts';
 import { restoreKinds } from '../renewal/backups.ts';
 import { complete } from '../renewal/scene.ts';

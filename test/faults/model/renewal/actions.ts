@@ -2,7 +2,7 @@
 
 import { ControlError } from '../../../../services/provisioner/model/control-error.ts';
 import type { Random } from '../../../../shared/async/random.ts';
-import { oneOf } from '../../../fleets/personas/seeded-random.ts';
+import { oneOf } from '../../../support/seeded-random.ts';
 import { memberNames } from '../../simulation/cluster.ts';
 import type { DiskImage } from '../../simulation/directory-disk.ts';
 import { type Backup, type RestoreKind, restoreBackup, restoreKinds, takeBackup } from './backups.ts';

@@ -4,7 +4,7 @@
 
 import { afterAll, expect, test } from 'vitest';
 import type { Random } from '../../../../shared/async/random.ts';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { oneOf, seededRandom } from '../../../support/seeded-random.ts';
 import { playHistory } from './history.ts';
 import { expectPlannedRollout, expectRecovery } from './recovery.ts';
 import { openScene, type Scene } from './scene.ts';

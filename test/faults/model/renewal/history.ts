@@ -1,7 +1,7 @@
 // Plays a random history of operator commands and faults.
 
 import type { Random } from '../../../../shared/async/random.ts';
-import { oneOf, seededRandom } from '../../../fleets/personas/seeded-random.ts';
+import { oneOf, seededRandom } from '../../../support/seeded-random.ts';
 import { type ActionName, actions, pick, type Saved, type Step } from './actions.ts';
 import type { Scene } from './scene.ts';
 import { minuteMs } from './site-configuration.ts';

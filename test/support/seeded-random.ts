@@ -1,6 +1,6 @@
 // A reproducible random number generator.
 
-import type { Random } from '../../../shared/async/random.ts';
+import type { Random } from '../../shared/async/random.ts';
 
 /** Returns a mulberry32 generator of numbers in [0, 1). */
 export function seededRandom(seed: number): Random {
