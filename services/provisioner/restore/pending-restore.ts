@@ -141,7 +141,7 @@ export async function mergeIntoSnapshot(
   });
 }
 
-/** Reads what is left of a store that a restore replaces. */
+/** Reads the intact entries of the store that a restore replaces, and warns if it has lost writes. */
 async function withReplacedJournals(
   { dataDir, log }: OpenOptions,
   progress: Progress,

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { numbers } from '../../../test/support/harnesses/event-log-harness.ts';
 import { absent } from '../../../test/support/keyed-store-suite.ts';
+import { nodeRecord } from '../../../test/support/node-records.ts';
 import { event } from '../../../test/support/provisioning-events.ts';
 import {
   commit,
@@ -309,3 +310,24 @@ test.each([
   writeFileSync(head, text(logId));
   await expect(start(dataDir)).rejects.toThrow('an older copy');
 });
+
+test.each(['older', 'deleted'])(
+  'the node records reveal an older log whose events.head is %s',
+  async (how) => {
+    const { dataDir, logId, head } = await stopped();
+    const restore = save(dataDir, 'events/data.mdb', 'events.head');
+    const two = await start(dataDir);
+    await two.append(5);
+    await two.records.write({
+      records: [nodeRecord('a')],
+      position: { logId, sequence: 15 },
+      partitions: [0],
+    });
+    await two.close();
+    restore();
+    if (how === 'deleted') rmSync(head);
+    const { events, checks } = await start(dataDir);
+    expect(events.logId).not.toBe(logId);
+    expect(checks.damage.causeOfRestore).toMatchObject({ file: 'events/data.mdb' });
+  },
+);

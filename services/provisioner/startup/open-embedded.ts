@@ -1,4 +1,4 @@
-// Opens a single provisioner's stores in data_dir, and decides what the loss of each file means.
+// Opens a single provisioner's stores in data_dir, and checks each file for lost writes.
 
 import { mkdir } from 'node:fs/promises';
 import { messageOf } from '../../../shared/errors.ts';
@@ -14,7 +14,7 @@ import {
   openKeyedJournal,
 } from '../state/store/local/keyed-journal.ts';
 import { MarkedPause } from '../state/store/local/marked-pause.ts';
-import { countAsRestored, logFileName, openStore } from '../state/store/local/open.ts';
+import { countAsRestored, logFileName, lostEvents, openStore } from '../state/store/local/open.ts';
 import { LocalOwnershipStore } from '../state/store/local/ownership.ts';
 import { PauseFile, pauseFileName } from '../state/store/local/pause-file.ts';
 import { openRecordJournal } from '../state/store/local/record-journal.ts';
@@ -48,6 +48,8 @@ export async function openEmbedded(config: StoreConfig, context: StoreContext): 
     if (marks.isOriginal) throw lostWritesError(dataDir);
     await countAsRestored(store, { file: keyedFileName, message: `${keyedFileName} ${lostWrites}` });
   }
+  // The marks cannot reveal an older log if events.head has gone back with it, or has been deleted.
+  if (records.isAheadOf(store)) await countAsRestored(store, lostEvents(store));
   keyed.convertRows(storeIdConverter(dataDir, store.logId));
   damage.causeOfRestore = store.damage;
   // A site without node keys has no enrolment to close, which would otherwise report the cause.

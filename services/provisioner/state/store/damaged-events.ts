@@ -19,7 +19,7 @@ const advice = 'Check the disk. The problem ends at the first restart after the 
 const typeNames = namesOf(EventType);
 const outcomeNames = namesOf(Outcome);
 
-/** Returns a check that reports each damaged event once. @param file where the events are stored */
+/** Returns a check that reports each damaged event once. @param file names the events' storage in the report */
 export function eventCheck(file: string, damage: Pick<DamageList, 'report'>): CheckItem {
   const found = new Set<number>();
   return (item) => {

@@ -32,8 +32,8 @@ export interface FileMark {
   set(position: number): Promise<void>;
   /** Durably removes the position, before a change that does not increase it. Never rejects. */
   withdraw(): Promise<void>;
-  /** @param what follows the file's name in the message */
-  report(what: string): void;
+  /** Reports damage to the file. The message is the file's name, followed by `description`. */
+  report(description: string): void;
 }
 
 export interface Marks {

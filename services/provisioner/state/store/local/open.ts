@@ -149,8 +149,7 @@ async function resumeLog(
   const isBehind = store.last < mark.last;
   const isRestoredCopy = copies === 'RESTORED' && isCopy(folder, mark);
   if (!isBehind && !isRestoredCopy) return store;
-  const loss = logDamage(`is an older copy, which lacks the events after number ${store.last}`);
-  await countAsRestored(store, isBehind ? loss : undefined);
+  await countAsRestored(store, isBehind ? lostEvents(store) : undefined);
   log.warn(
     { event: 'event_log_restored', folder, last: store.last, was_at: mark.last, log_id: store.logId },
     isBehind
@@ -164,6 +163,11 @@ async function resumeLog(
 export async function countAsRestored(store: LmdbStore, damage: Damage | undefined): Promise<void> {
   await tryToWrite(store.folder, newLogBytes);
   await store.replaceId(damage);
+}
+
+/** Returns the damage of a log that has gone back in time. */
+export function lostEvents({ last }: LmdbStore): Damage {
+  return logDamage(`is an older copy, which lacks the events after number ${last}`);
 }
 
 function logDamage(what: string): Damage {

@@ -99,6 +99,11 @@ export class RecordJournal extends MemoryRecordStore {
     warnOfDamage(log, path, damaged);
   }
 
+  /** Returns true if the records reflect events that the log lacks. */
+  isAheadOf({ logId, last }: { readonly logId: string; readonly last: number }): boolean {
+    return this.positions.values().some((position) => position.logId === logId && position.sequence > last);
+  }
+
   /** Writes the file again if it is damaged. Rejects if that fails. */
   repair(): Promise<void> {
     return this.#lock.use(() => this.#file.repair(() => this.#rewrite()));

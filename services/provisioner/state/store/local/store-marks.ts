@@ -82,7 +82,7 @@ export class StoreMarks implements Marks {
         this.#files[file] = undefined;
         return this.#writer.sync();
       },
-      report: (what) => this.#damage.report({ file, message: `${file} ${what}` }),
+      report: (description) => this.#damage.report({ file, message: `${file} ${description}` }),
     };
   }
 
