@@ -5,10 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
 import { allPartitions } from '../../../../services/provisioner/model/partition.ts';
-import {
-  createRecordJournal,
-  openRecordJournal,
-} from '../../../../services/provisioner/state/store/local/record-journal.ts';
+import { openRecordJournal } from '../../../../services/provisioner/state/store/local/record-journal.ts';
 import { silentLogger } from '../../../../shared/telemetry/logger.ts';
 import { startUiProcess, type UiProcess } from '../../../browser/ui-process.ts';
 import { MovableClock } from '../../movable-clock.ts';
@@ -93,12 +90,12 @@ export class Scene {
   async dropInstallation(identity: string): Promise<void> {
     const directory = this.site.path('data');
     const journal = await openRecordJournal(directory, silentLogger());
-    const { records, positions } = await journal.load(allPartitions);
+    const { records } = await journal.load(allPartitions);
+    const edited = records
+      .filter((each) => each.identity === identity)
+      .map((each) => ({ ...each, installation: undefined }));
+    await journal.write({ records: edited, position: { logId: '', sequence: 0 }, partitions: [] });
     await journal.close();
-    const edited = records.map((each) =>
-      each.identity === identity ? { ...each, installation: undefined } : each,
-    );
-    await createRecordJournal(directory, { records: edited, positions });
   }
 
   async close(keep: boolean): Promise<void> {
